@@ -105,7 +105,7 @@ func drawBatch(t *rapid.T, columns []*schema.Column, group []string) drawnBatch 
 }
 
 // whole returns the statement with all rows as a batch.
-func (b drawnBatch) whole(t *rapid.T) predicate.Expr {
+func (b drawnBatch) whole(t rapid.TB) predicate.Expr {
 	var fields []arrow.Field
 	var arrays []arrow.Array
 	for c, typ := range b.types {

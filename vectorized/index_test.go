@@ -60,7 +60,7 @@ func TestIndexKeepsFilesWithNaN(t *testing.T) {
 func TestIndexLeavesUndecidedFilesToTheKernels(t *testing.T) {
 	p := compileIndexed(t, "l = %[1]d AND (i = %[1]d OR i2 <> 0)")
 	rapid.Check(t, func(t *rapid.T) {
-		for key := -1; key < manyAlternatives; key++ {
+		for _, key := range []int{-1, 0, rapid.IntRange(1, manyAlternatives-2).Draw(t, "key"), manyAlternatives - 1} {
 			file := map[string]fileFacts{
 				"l":  boundsOf("l", 0, manyAlternatives),
 				"i":  boundsOf("i", key, key),

@@ -100,7 +100,7 @@ func TestContentsProveNothing(t *testing.T) {
 	}
 	for _, sql := range []string{
 		"list[0] = 1", "array_contains(list, 1)", "list = array(1L)", "size(list) < 1",
-		"split(s, ',') = array('x')", "split(s, ',') <> split(s, 'x')",
+		"split(s, ',') = array('x')", "split(s, ',') <> split(s, 'x')", "string(list) = '[1]'",
 	} {
 		if got := fmt.Sprint(verdictsOf(t, sql, stats)); got != "[Some Some]" {
 			t.Errorf("%s: %s", sql, got)

@@ -38,12 +38,42 @@ func TestWhichReadsUseTemplates(t *testing.T) {
 		"l <> 1":                                    false,
 		"l = l2":                                    false,
 		"d > 1D":                                    false,
+		"bo = true":                                 false,
+		"l + 1 IN (1, 2)":                           false,
+		"nvl2(l, 1, 5)":                             false,
+		"l = 1 AND i IS NULL":                       false,
+		"l = 1 AND i IS NULL AND l2 = 1":            false,
 		"missing = 1":                               false,
 		strings.Repeat("l > 1 AND ", maxComparisons) + "l > 2": false,
 	} {
 		if got := fromTemplate(t, templates, sql) != nil; got != want {
 			t.Errorf("%s: a template is used: %t, want %t", sql, got, want)
 		}
+	}
+}
+
+func TestTemplatesLeaveOddCasesToTheCompiler(t *testing.T) {
+	table, err := schema.Parse(`{"type":"struct","fields":[{"name":"l","type":"long"},`+
+		`{"name":"padded","type":"string","metadata":{"__CHAR_VARCHAR_TYPE_STRING":"char(3)"}},`+
+		`{"name":"unindexed","type":"long"}]}`,
+		nil, map[string]string{"delta.dataSkippingNumIndexedCols": "2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	templates := NewTemplates(table)
+	l, one := predicate.Col("l"), predicate.Lit(1)
+	for name, read := range map[string]predicate.Expr{
+		"an empty list":               &predicate.In{X: l, List: []predicate.Expr{}},
+		"BETWEEN with three limits":   &predicate.Call{Name: "between", Args: []predicate.Expr{l, one, one, one}},
+		"a char column":               predicate.Eq(predicate.Col("padded"), predicate.Lit("a")),
+		"a column without statistics": predicate.Eq(predicate.Col("unindexed"), one),
+	} {
+		if templates.Compile(read, Options{}) != nil {
+			t.Errorf("a template is used for %s", name)
+		}
+	}
+	if templates.Compile(predicate.Eq(l, one), Options{Verdicts: true}) != nil {
+		t.Error("a template is used for verdicts")
 	}
 }
 

@@ -235,3 +235,35 @@ func TestManyZones(t *testing.T) {
 		t.Errorf("%v, %+v: got %v, want %v", err, stats, got, want)
 	}
 }
+
+// A file is found at each end of each zone of a batch, wherever the bits of these zones lie in their words.
+func TestEndsOfZones(t *testing.T) {
+	const n = 2*colstats.ZoneLen + 1
+	l := testColumn("l")
+	p := mustCompile(t, Options{}, "l = 1")
+	batchOf := func(files ...fileFacts) *colstats.Batch {
+		return factOps.BatchOf(p.layout, len(files), []colstats.Facts{*layFacts(l, files, 0, false)}, nil)
+	}
+	miss := boundsOf("l", 0, 0)
+	for _, at := range []int{0, colstats.ZoneLen - 1, colstats.ZoneLen, n - 2, n - 1} {
+		files := slices.Repeat([]fileFacts{miss}, n)
+		files[at] = boundsOf("l", 1, 1)
+		long := batchOf(files...)
+		for _, before := range []int{0, 61, 62, 63, 64} {
+			batches := append(slices.Repeat([]*colstats.Batch{batchOf(miss)}, before), long)
+			zones, err := colstats.NewZoneMap(batches, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			hit, _, err := p.FirstIn(t.Context(), zones)
+			if err != nil || hit == nil || hit.Index != int64(before+at) {
+				t.Fatalf("file %d after %d zones: the first is %+v, %v", at, before, hit, err)
+			}
+			stats, err := p.ScanIn(t.Context(), zones, func(*colstats.Batch, int64, Result) error { return nil })
+			if err != nil || stats.Considered-stats.SkippedByStats != 1 {
+				t.Fatalf("file %d after %d zones: a scan counts %+v, %v", at, before, stats, err)
+			}
+			zones.Release()
+		}
+	}
+}
