@@ -85,7 +85,7 @@ func (r *execution) makeKey(n *planNode) bool {
 		if !s.empty && !s.exact {
 			return false
 		}
-		r.key = append(r.key, byte(b2u(s.null)|b2u(s.empty)<<1))
+		r.key = append(r.key, byte(b2u(s.null)|b2u(s.empty)<<1|b2u(s.nan)<<2))
 		if !s.empty {
 			r.key = appendValue(r.key, &s.lo)
 		}

@@ -229,7 +229,7 @@ func TestCachedResultsOfPartitions(t *testing.T) {
 		"a % 2 = 1", "a + b > 1", "string(a) = '0.0'", "coalesce(a, b) = 1",
 		"a % 2 = 0 AND b % 2 = 0", "a % 2 = 1 OR b % 2 = 1", "a % 2 = 0 OR b % 2 = 0",
 	}
-	for _, s := range []sample{threeIntegers, sampleOf("double", "-0.0", "0.0", "1")} {
+	for _, s := range []sample{threeIntegers, sampleOf("double", "-0.0", "0.0", "1", "NaN")} {
 		for _, r := range []role{inSummary, inData} {
 			inWorld(t, []sample{s.as(inSummary), twoIntegers.as(r)}, func(w *world) {
 				for _, e := range w.accepted(conditions...) {
