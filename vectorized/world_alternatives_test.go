@@ -201,6 +201,17 @@ func TestOneAlternativeDiffers(t *testing.T) {
 	})
 }
 
+// A file that may have NaN is searched twice, and either search may find the matching alternative.
+func TestOneAlternativeAsksForNaN(t *testing.T) {
+	s := sampleAround("double", forIndex)
+	inWorld(t, []sample{s, s.as(inPartition)}, func(w *world) {
+		for _, shape := range []string{"a = $i AND b = $i", "a <= $i AND b = $i", "a = $i AND b <> $i"} {
+			other := w.alternatives(strings.Replace(shape, "$i", "double('NaN')", 1), 1)
+			w.checkAlternatives(slices.Concat(w.alternatives(shape, forIndex), other))
+		}
+	})
+}
+
 // A hit names the first read that may match, also if that read lies between the reads of a batch.
 func TestHitsNameTheFirstRead(t *testing.T) {
 	s := sampleAround("integer", forBatch).as(inPartition)

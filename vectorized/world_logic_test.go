@@ -163,8 +163,15 @@ func TestJunctionsOfIntegers(t *testing.T) {
 		w.checkJunctions(
 			"a = 1", "a <> 1", "a < 2", "a IN (0, 2)", "a IS NULL", "a = 1 OR a IS NULL", "a % 2 = 0", "b > 0",
 			"a = b", "NOT a = b", "a < b", "a <=> b", "a = b + 1", "a + b IN (1, 3)", "coalesce(a, b) = 0",
-			"a = 0 OR b = 1", "a > 0 AND b < 2", "a < 1 OR a = 2", "a IN (1, 2)", "CAST(NULL AS BOOLEAN)",
-			"(b < nullif(a, 1)) <=> (b > 5 OR NULL)", "coalesce(b < nullif(a, 1), true)")
+			"a = 0 OR b = 1", "a > 0 AND b < 2", "a < 1 OR a = 2", "a IN (1, 2)", "CAST(NULL AS BOOLEAN)")
+	})
+}
+
+// If a term allows one value of a column, the planner puts this value into the other terms.
+func TestJunctionsOfThreeColumns(t *testing.T) {
+	inWorld(t, []sample{twoIntegers, twoIntegers, twoIntegers}, func(w *world) {
+		w.checkJunctions("a > 0 AND a < 2", "a = b", "b = c", "a + b = c", "a IN (b, c)",
+			"(b < nullif(a, 1) AND c = 1) IS NULL")
 	})
 }
 
