@@ -30,7 +30,7 @@ func (c *compiler) planGathered(or *node, given *premise) (id int32, ok bool) {
 // gather sorts the arguments of an OR by shape, as if each were a read. It returns nil if they are few, or have no
 // shape in common.
 func (c *compiler) gather(args []*node) []predicate.Group {
-	// A node without an environment was joined by the compiler, and its expression isn't complete.
+	// A node that the compiler has joined has no environment, which a read needs.
 	if len(args) < manyAlternatives || slices.ContainsFunc(args, func(a *node) bool { return a.env == nil }) {
 		return nil
 	}

@@ -112,7 +112,16 @@ func (c *compiler) join(n predicate.Expr, args []*node) *node {
 	if len(args) == 1 {
 		return args[0]
 	}
-	return c.share(&node{expr: n, args: args}, "")
+	// Other reads may get the same node, so its expression must match its arguments.
+	return c.share(&node{expr: predicate.WithChildren(n, expressionsOf(args)), args: args}, "")
+}
+
+func expressionsOf(nodes []*node) []predicate.Expr {
+	exprs := make([]predicate.Expr, len(nodes))
+	for i, n := range nodes {
+		exprs[i] = n.expr
+	}
+	return exprs
 }
 
 func (c *compiler) literal(b bool) *node {

@@ -78,7 +78,7 @@ func (c *compiler) agreement(terms []term, yes tri, given *premise) int32 {
 		ids = append(ids, c.plan(n, yes, given))
 		for _, column := range n.columns {
 			if v, ok := given.point(c, column); ok {
-				n = c.substitute(n, column, &predicate.Literal{Value: v})
+				n = c.substitute(n, column, c.node(&predicate.Literal{Value: v}, n.env))
 			}
 		}
 		if n != t.nodes[0] {
@@ -109,7 +109,7 @@ func (c *compiler) transfer(n *node, terms []term, yes tri) (ids []int32) {
 				// Equal floats may be zeros with different signs, and functions can distinguish these.
 				if len(about.columns) == 1 && about.columns[0] == side.column &&
 					(!isFloat(side.typ()) || comparesOnly(about)) {
-					ids = append(ids, c.plan(c.substitute(about, side.column, other.expr), yes, nil))
+					ids = append(ids, c.plan(c.substitute(about, side.column, other), yes, nil))
 				}
 			}
 		}
@@ -134,27 +134,28 @@ func comparesOnly(n *node) bool {
 	return !slices.ContainsFunc(n.args, func(a *node) bool { return !comparesOnly(a) })
 }
 
-// substitute returns n with a column replaced by e.
-func (c *compiler) substitute(n *node, column int, e predicate.Expr) *node {
+// substitute returns n with a column replaced by a literal, another column, or a cast of one.
+func (c *compiler) substitute(n *node, column int, by *node) *node {
 	if _, ok := n.expr.(*predicate.Column); ok && n.column == column {
-		return c.node(e, n.env)
+		return by
 	}
 	if _, batch := n.expr.(*predicate.Batch); batch || !slices.Contains(n.columns, column) || n.opaque {
 		return n
 	}
 	args := make([]*node, len(n.args))
 	for i, a := range n.args {
-		args[i] = c.substitute(a, column, e)
+		args[i] = c.substitute(a, column, by)
 	}
 	switch n.expr.(type) {
 	case *predicate.And, *predicate.Or:
 		return c.join(n.expr, args)
 	}
-	exprs := make([]predicate.Expr, len(args))
-	for i, a := range args {
-		exprs[i] = a.expr
+	// If n doesn't depend on the time zone, it may have the environment of another read. A cast has that of its own.
+	env := n.env
+	if _, ok := by.expr.(*predicate.Cast); ok {
+		env = by.env
 	}
-	r := c.node(withArguments(n.expr, exprs), n.env)
+	r := c.node(withArguments(n.expr, expressionsOf(args)), env)
 	if len(r.columns) == 0 && !r.opaque {
 		if v, err := predicate.Eval(r.expr, r.env, nil); err == nil {
 			return c.node(&predicate.Literal{Value: v}, r.env)
