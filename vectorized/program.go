@@ -102,6 +102,9 @@ func (c *compiler) demands(p *Program) []colstats.Demand {
 	}
 	demands := make([]colstats.Demand, len(c.columns))
 	demand := func(column int, bounds bool) {
+		if column == len(demands) { // only an opaque expression has this column, so it was numbered just now
+			demands = append(demands, colstats.Demand{})
+		}
 		d := &demands[column]
 		d.Column = c.columns[column]
 		d.Nulls = true
