@@ -65,7 +65,18 @@ func validity(a arrow.Array) valid {
 // hasNullEntries reports whether an array has a dictionary with nulls, which its own validity bitmap doesn't show.
 func hasNullEntries(a arrow.Array) bool {
 	d, ok := a.(*array.Dictionary)
-	return ok && d.Dictionary().NullN() > 0
+	return ok && (d.Dictionary().NullN() > 0 || hasNullEntries(d.Dictionary()))
+}
+
+// showsNulls reports whether validity finds all nulls in arrays of a type. Some types have no validity bitmap.
+func showsNulls(t arrow.DataType) bool {
+	switch t := t.(type) {
+	case *arrow.DictionaryType:
+		return showsNulls(t.ValueType)
+	case *arrow.NullType, *arrow.RunEndEncodedType, arrow.UnionType:
+		return false
+	}
+	return true
 }
 
 // word returns the bits of 64 rows. Bits past the end of the array are meaningless.

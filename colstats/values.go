@@ -23,6 +23,9 @@ func headlessFacts(c *schema.Column, values arrow.Array) (*Facts, error) {
 	}
 	want, ordered := ArrowType(c.Type)
 	if !ordered {
+		if !showsNulls(values.DataType()) {
+			clear(f.NoNull) // any row may be NULL
+		}
 		return f, nil
 	}
 	if !arrow.TypeEqual(values.DataType(), want) {

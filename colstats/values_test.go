@@ -61,3 +61,25 @@ func TestBatchFromValues(t *testing.T) {
 		t.Errorf("rows of no columns: %v", err)
 	}
 }
+
+// Without an ArrowType, values may have any type, even one that keeps its nulls outside a validity bitmap.
+func TestNullsOfAnyEncoding(t *testing.T) {
+	null := leafOf(arrow.BinaryTypes.String, []datum{nil})
+	inDictionary := func(entries arrow.Array) arrow.Array {
+		typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int8, ValueType: entries.DataType()}
+		return array.NewDictionaryArray(typ, leafOf(typ.IndexType, wholeNumbers(0)), entries)
+	}
+	inRuns := array.NewRunEndEncodedArray(leafOf(arrow.PrimitiveTypes.Int32, wholeNumbers(1)), null, 1, 0)
+	for _, plain := range []arrow.Array{null, array.NewNull(1), inRuns, inDictionary(null)} {
+		for _, values := range []arrow.Array{plain, inDictionary(plain)} {
+			b, err := BatchFromValues(edgeLayout(t, "variant"), 1, []arrow.Array{values})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !holdsFor(b.Facts(0), 0, nil) {
+				t.Errorf("%s: proves %s", values.DataType(), describe(b.Facts(0), 0))
+			}
+			b.Release()
+		}
+	}
+}
