@@ -35,6 +35,17 @@ func TestDoubtfulTextIsNoBound(t *testing.T) {
 	}
 }
 
+func TestUnusableLeafStillShowsAValue(t *testing.T) {
+	text := leafOf(arrow.BinaryTypes.String, []datum{"a"})
+	for _, typ := range []string{"long", "binary", "collated", "char(2)"} {
+		raw := rawOfBounds(text, text)
+		raw.Demands[0].NullCount = raw.NumRecords
+		if got := describeRaw(t, edgeLayout(t, typ), raw, Options{}); got[0] != "nothing" {
+			t.Errorf("%s: proves %s", typ, got)
+		}
+	}
+}
+
 func TestDoubtfulPartitionValueProvesNothing(t *testing.T) {
 	for typ, texts := range map[string][]string{
 		"double from float": {"x"},

@@ -21,7 +21,7 @@ var edgeTypes = []string{
 	"date", "timestamp", "timestamp_ntz", "timestamp_ntz from date",
 	"decimal(5,2)", "decimal(18,0)", "decimal(19,0)", "decimal(35,2)", "decimal(38,0)", "decimal(38,20)",
 	"decimal(38,30)", "decimal(30,2) from decimal(20,0) and integer",
-	"decimal(38,2) from decimal(28,2) and decimal(20,2)",
+	"decimal(38,2) from decimal(28,2) and decimal(20,2)", "decimal(20,2) from decimal(18,2)",
 }
 
 // An edgeCase is a column and one of its writers.

@@ -2,6 +2,8 @@ package vectorized
 
 import (
 	"math/rand/v2"
+	"slices"
+	"testing"
 
 	"pgregory.net/rapid"
 
@@ -44,6 +46,21 @@ func checkEncodings(t *rapid.T, p *Program, facts map[*schema.Column]*colstats.F
 		if got.partition[i] != want.partition[file] || got.may[i] != want.may[file] ||
 			got.partial[i] != want.partial[file] {
 			t.Fatalf("file %d gets another result as row %d of %d", file, i, len(codes))
+		}
+	}
+}
+
+// Entries are evaluated in chunks, like files. The last entry counts wherever its chunk ends. Invariant 2.
+func TestLastEntryOfAColumn(t *testing.T) {
+	p := mustCompile(t, Options{}, "l = 1")
+	for _, n := range []int{1, chunkFiles - 1, chunkFiles, chunkFiles + 1} {
+		entries := slices.Repeat([]fileFacts{boundsOf("l", 0, 0)}, n)
+		entries[n-1] = boundsOf("l", 1, 1)
+		b := factOps.BatchOf(p.layout, 1, []colstats.Facts{*layFacts(testColumn("l"), entries, 0, false)}, nil)
+		b.Encoded(0).Len = n
+		b.Encoded(0).Codes = []uint16{uint16(n - 1)}
+		if result, err := p.Eval(b, new(Scratch)); err != nil || result.Verdict(0) == None {
+			t.Errorf("%d entries: %+v, %v", n, result, err)
 		}
 	}
 }

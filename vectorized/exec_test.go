@@ -42,7 +42,7 @@ func TestFactsMustFitTheProgram(t *testing.T) {
 		{"another narrow scale", "e", bounds(&arrow.Decimal64Type{Precision: 10, Scale: 3}, files), false},
 	} {
 		for _, reference := range []bool{false, true} {
-			p := mustCompile(t, Options{Reference: reference}, tt.column+" = 0")
+			p := mustCompile(t, Options{Reference: reference, Verdicts: true}, tt.column+" = 0")
 			zero := boundsOf(tt.column, 0, 0)
 			facts := layFacts(testColumn(tt.column), []fileFacts{zero, zero}, 0, false)
 			tt.change(facts)
@@ -52,6 +52,8 @@ func TestFactsMustFitTheProgram(t *testing.T) {
 				t.Errorf("%s: the error is %v", tt.name, err)
 			case tt.fits && result.Verdict(0) == None:
 				t.Errorf("%s: the file is skipped", tt.name)
+			case facts.Lower == nil && result.Verdict(0) == All:
+				t.Errorf("%s: all rows match", tt.name)
 			}
 		}
 	}

@@ -55,3 +55,22 @@ func TestShortcutsEqualTheGeneralStep(t *testing.T) {
 		}
 	}
 }
+
+// A cut outside its domain would wrap around in a narrow kernel. So a search stays in its range, whatever the guess.
+func TestFirstOrdinalStaysInItsRange(t *testing.T) {
+	const last = 6
+	lo, hi := ordinalOfInt(0), ordinalOfInt(last)
+	for want := int64(1); want <= last; want++ {
+		for guess := range int64(last + 1) {
+			got := firstOrdinal(lo, hi, ordinalOfInt(guess), func(o ordinal) bool {
+				if o.less(lo) || hi.less(o) {
+					t.Fatalf("the search for %d from %d has left its range", want, guess)
+				}
+				return !o.less(ordinalOfInt(want))
+			})
+			if got != ordinalOfInt(want) {
+				t.Fatalf("the search for %d from %d finds %v", want, guess, got)
+			}
+		}
+	}
+}

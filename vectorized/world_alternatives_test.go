@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
@@ -58,7 +57,8 @@ func TestBoxesOfTexts(t *testing.T)      { checkShapes(t, "string", boxShapes) }
 func TestBoxesOfExpressions(t *testing.T) {
 	shapes := append(compared("(a & 255) %s $i"),
 		"(a & 255) IN ($i, $next)", "(a & 255) NOT IN ($i, $next)", "(a & 255) IN ($next, a)",
-		"(a & 255) = b + $i", "(a & 255) >= $i AND (b & 255) <= $back")
+		"(a & 255) = b + $i", "(a & 255) >= $i AND (b & 255) <= $back",
+		"(a & 255) >= a - $i AND (a & 255) <= a + $i")
 	for _, first := range []string{"=", "<=", ">="} {
 		for _, second := range []string{"=", "<=", ">="} {
 			shapes = append(shapes,
@@ -74,6 +74,27 @@ func TestBoxesOfExpressions(t *testing.T) {
 	})
 }
 
+// The box of an alternative has a limit for each column, and must not take two of them for the ends of one range.
+func TestBoxesWithLimitsOfTwoColumns(t *testing.T) {
+	s := sampleOf("integer", "0", "1", "3").as(inPartition)
+	inWorld(t, []sample{s, s, s}, func(w *world) {
+		for _, first := range []string{"a < $i", "a >= $i"} {
+			for _, second := range []string{"b < $i", "b >= $i"} {
+				w.checkReads(w.alternatives(first+" AND "+second+" AND c = $i AND a + b <> -$i", forIndex))
+			}
+		}
+	})
+}
+
+// A read that can't match demands no statistics, so the batch lacks its column.
+func TestBoxesBesideAnUnusedColumn(t *testing.T) {
+	s := sampleAround("integer", forIndex).as(inPartition)
+	inWorld(t, []sample{s, s}, func(w *world) {
+		w.options.Verdicts = false // these would need the column
+		w.checkReads(slices.Concat(w.fill("a > 1 AND a < 2"), w.alternatives("(b & 255) = $i", forIndex)))
+	})
+}
+
 // A search must also work if it lacks the bounds of a column, or has no kernel for them.
 func TestSearchesWithOddColumns(t *testing.T) {
 	number := sampleAround("double", forIndex)
@@ -81,7 +102,10 @@ func TestSearchesWithOddColumns(t *testing.T) {
 	for _, other := range []sample{number.as(unbounded), number.as(inSummary)} {
 		inWorld(t, []sample{partition, other}, func(w *world) {
 			for _, shape := range []string{"a = $i AND b = $back", "a = $i AND b > $i", "a <> $i AND b > $i"} {
-				w.checkReads(w.alternatives(shape, forIndex))
+				for _, forced := range []strategy{0, byJoin} { // these files are too few to pay for a join
+					w.scratch.run.forced = forced
+					w.checkReads(w.alternatives(shape, forIndex))
+				}
 			}
 		})
 	}
@@ -188,6 +212,8 @@ func TestOneAlternativeDiffers(t *testing.T) {
 		keys := predicate.AnyOf(w.alternatives("a = $i AND b = $i", forKeys)...).String()
 		others := w.accepted("a = 0", "a < 1 AND b < 1", "a = b", "(a < 1 OR a = 2) AND b <> 1", "NOT ("+keys+")")
 		for _, n := range []int{forBatch, maxBoxes} {
+			pairs := predicate.AnyOf(w.alternatives("a = $i AND b = $i", n+1)...)
+			others = append(others, predicate.AllOf(w.parse("b < 2"), pairs))
 			list := "b IN (0, " + strings.Join(numbered("%d00", n), ", ") + ")"
 			for _, condition := range []string{"a <> 1", "a < 2", "(b < 1 OR b < 5 AND a = 1)"} {
 				others = append(others, w.parse(condition+" AND "+list))
@@ -216,15 +242,20 @@ func TestOneAlternativeAsksForNaN(t *testing.T) {
 func TestHitsNameTheFirstRead(t *testing.T) {
 	s := sampleAround("integer", forBatch).as(inPartition)
 	w := newWorld(t, s, s)
-	reads := slices.Insert(w.alternatives("a >= $back AND b <= $i", forBatch), 1, w.parse("a = b"))
+	for _, shape := range []string{"a >= $back AND b <= $i", "a >= $i AND b <= $i"} {
+		w.checkHits(slices.Insert(w.alternatives(shape, forBatch), 1, w.parse("a = b")))
+	}
+}
+
+func (w *world) checkHits(reads []predicate.Expr) {
 	each, _ := w.judgeEach(reads)
 	p := w.compile(reads...)
 	for i, f := range w.files {
 		first := slices.IndexFunc(each, func(j judgment) bool { return j.match&f.rows != 0 })
-		hit, _, err := p.FirstOf(t.Context(), []*colstats.Batch{w.batch(p, w.files[i:i+1])})
+		hit, _, err := p.FirstOf(w.Context(), []*colstats.Batch{w.batch(p, w.files[i:i+1])})
 		w.must(err)
 		if first >= 0 && (hit == nil || hit.Read > first) {
-			t.Fatalf("got %+v, but read %d matches %s", hit, first, w.describe(f, f.rows&each[first].match))
+			w.Fatalf("got %+v, but read %d matches %s", hit, first, w.describe(f, f.rows&each[first].match))
 		}
 	}
 }
@@ -235,21 +266,7 @@ func TestReadsOfDifferentZones(t *testing.T) {
 		"2024-01-01 23:00:00")
 	inWorld(t, []sample{s.as(inPartition)}, func(w *world) {
 		for _, n := range []int{1, forIndex} {
-			var reads []*predicate.Predicate
-			var want judgment
-			for _, hours := range []int{0, 1, -10} {
-				w.session.Zone = time.FixedZone("", hours*3600)
-				for i := range n {
-					read, err := predicate.Bind(w.parse(fmt.Sprint("hour(a) = ", 100*i)), w.table, w.session)
-					w.must(err)
-					reads = append(reads, read)
-					want.condition = read.Root
-					want.match |= w.judge(read.Root).match
-				}
-			}
-			p, err := Compile(reads, Options{})
-			w.must(err)
-			w.checkVerdicts(p, want)
+			w.checkInZones(w.accepted(append(numbered("hour(a) = %d00", n-1), "hour(a) = 0")...))
 		}
 	})
 }

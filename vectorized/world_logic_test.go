@@ -229,6 +229,18 @@ func TestConditionsOnConditions(t *testing.T) {
 	})
 }
 
+// A choice among booleans may have one branch with bounds, and one without.
+func TestChoicesAmongBooleans(t *testing.T) {
+	s := sampleOf("boolean", "false", "true")
+	inWorld(t, []sample{s.as(inSummary), s}, func(w *world) {
+		for _, condition := range []string{"coalesce(a, b)", "coalesce(b, a)", "if(a, ?, b)", "if(a, b, ?)"} {
+			for _, e := range w.fill(condition) {
+				w.checkAnswers(e)
+			}
+		}
+	})
+}
+
 // Results for partition values are cached. They must not serve for a summary of several values, or for data.
 // Invariant 2.
 func TestCachedResultsOfPartitions(t *testing.T) {
@@ -239,7 +251,8 @@ func TestCachedResultsOfPartitions(t *testing.T) {
 	for _, s := range []sample{threeIntegers, sampleOf("double", "-0.0", "0.0", "1", "NaN")} {
 		for _, r := range []role{inSummary, inData} {
 			inWorld(t, []sample{s.as(inSummary), twoIntegers.as(r)}, func(w *world) {
-				for _, e := range w.accepted(conditions...) {
+				for _, condition := range conditions {
+					e := w.parse(condition)
 					p := w.compile(e)
 					want := w.judge(w.bind(e, w.session))
 					w.checkVerdicts(p, want)
@@ -252,9 +265,17 @@ func TestCachedResultsOfPartitions(t *testing.T) {
 
 // As in Spark, a partition predicate that fails for a file is an error. That takes the file's exact values.
 func TestOnlyKnownPartitionsRaiseErrors(t *testing.T) {
-	w := newWorld(t, threeIntegers.as(inSummary), threeIntegers.as(inPartition), twoIntegers)
-	for _, e := range w.accepted("coalesce(a, 1) / b > 0", "1 / coalesce(a, 0) > 1 / coalesce(b, 1)") {
-		p := w.compile(w.parse("a = 5 AND c = 1"), e)
+	w := newWorld(t, threeIntegers.as(inSummary), threeIntegers.as(inPartition), twoIntegers.as(inPartition))
+	w.options.Verdicts = false
+	impossible := w.parse("c > 1 AND c < 2") // without verdicts, the batch lacks its column
+	for _, condition := range []string{
+		"coalesce(a, 1) / b > 0",
+		"1 / coalesce(a, 0) > 1 / coalesce(b, 1)",
+		"if(a > 0, a, 1 DIV b) + 1 > 0",
+		"string(1 / b) = string(float(sign(a)) * 3.4e38F)", // the second text is unknown
+	} {
+		e := w.parse(condition)
+		p := w.compile(impossible, w.parse("a = 5"), e)
 		fails := w.judge(w.bind(e, w.session)).fails
 		for i, f := range w.files {
 			_, err := p.Eval(w.batch(p, w.files[i:i+1]), &w.scratch)

@@ -32,6 +32,8 @@ type world struct {
 	session  predicate.Env // in which rows are evaluated
 	declared predicate.Env // what programs know about the session
 
+	options Options // for compile
+
 	// All checks share these, so that leftovers of one would mislead the next.
 	scratch  Scratch
 	compiler *compiler
@@ -110,7 +112,7 @@ func inWorld(t *testing.T, samples []sample, test func(w *world)) {
 }
 
 func newWorld(t *testing.T, samples ...sample) *world {
-	w := &world{T: t, table: tableOf(t, samples...), compiler: newCompiler()}
+	w := &world{T: t, table: tableOf(t, samples...), compiler: newCompiler(), options: Options{Verdicts: true}}
 	w.session = predicate.Env{Zone: time.UTC, Now: time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC)}
 	if name := samples[0].zone; name != "" {
 		zone, err := civil.LoadZone(name)
@@ -329,7 +331,7 @@ func (w *world) bind(e predicate.Expr, env predicate.Env) predicate.Expr {
 }
 
 func (w *world) compile(reads ...predicate.Expr) *Program {
-	p, err := CompileAll(predicate.BindAll(reads, w.table, w.declared), Options{Verdicts: true})
+	p, err := CompileAll(predicate.BindAll(reads, w.table, w.declared), w.options)
 	if err != nil {
 		w.Fatalf("%s: %v", reads[0], err)
 	}

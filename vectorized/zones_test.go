@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -266,4 +267,58 @@ func TestEndsOfZones(t *testing.T) {
 			zones.Release()
 		}
 	}
+}
+
+// zonesOfFiles returns a batch for each file, with a zone map. The program must demand one column.
+func zonesOfFiles(t *testing.T, p *Program, files ...fileFacts) *colstats.Zones {
+	var batches []*colstats.Batch
+	for file := range slices.Chunk(files, 1) {
+		facts := layFacts(p.layout.Demands[0].Column, file, 0, false)
+		batches = append(batches, factOps.BatchOf(p.layout, 1, []colstats.Facts{*facts}, nil))
+	}
+	zones, err := colstats.NewZoneMap(batches, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(zones.Release)
+	return zones
+}
+
+// Invariant 2.
+func TestZonesCountSkippedPartitions(t *testing.T) {
+	p := mustCompile(t, Options{}, "p = 1")
+	_, stats, err := p.FirstIn(t.Context(), zonesOfFiles(t, p, boundsOf("p", 0, 0)))
+	if want := (Stats{Considered: 1, SkippedByPartition: 1}); err != nil || stats != want {
+		t.Errorf("%+v, %v, want %+v", stats, err, want)
+	}
+}
+
+// A caller may stop at any batch, although the workers have results for the next ones. Invariant 7.
+func TestStoppingAmongZones(t *testing.T) {
+	const batches = 4
+	p := mustCompile(t, Options{Workers: batches}, "l = 1")
+	zones := zonesOfFiles(t, p, slices.Repeat([]fileFacts{boundsOf("l", 1, 1)}, batches)...)
+	synctest.Test(t, func(t *testing.T) {
+		for last := range int64(batches) {
+			stats, err := p.ScanIn(t.Context(), zones, func(_ *colstats.Batch, base int64, _ Result) error {
+				synctest.Wait()
+				if base == last {
+					return errStopped
+				}
+				return nil
+			})
+			if !errors.Is(err, errStopped) || stats.Considered != last+1 {
+				t.Errorf("a scan that stops at batch %d returns %+v, %v", last, stats, err)
+			}
+
+			// The results of FirstIn need no release. It has no callback that could wait for the workers.
+			first := func(c candidate) (firstOf, error) { return p.first(c.batch, c.zones) }
+			for result := range eachCandidate(t.Context(), p, zones, first, nil) {
+				synctest.Wait()
+				if result.batch == zones.Batches()[last] {
+					break
+				}
+			}
+		}
+	})
 }
