@@ -1,12 +1,17 @@
 package conflict
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"iter"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -91,6 +96,129 @@ func TestAVersionThatWasWrittenTwiceSaysNothingOfTheFirstCommit(t *testing.T) {
 		}
 		if fate, err := c.Resolve(t.Context(), unknown); fate != VersionGone || err != nil {
 			t.Errorf("%s, %v", fate, err)
+		}
+	})
+}
+
+func TestABuriedCommitIsTakenBackWhateverTheResponse(t *testing.T) {
+	for response, fault := range map[string]storetest.Fault{
+		"accepted": nil,
+		"lost":     storetest.LoseAnswer(errNetwork),
+		"exists":   storetest.Retry(),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTimedStore(t, eager)
+			s.put = func() {
+				s.others(t, 2)
+				s.cleanUp(t, 0)
+				time.Sleep(time.Second)
+			}
+			store := storetest.Faulty(s, storetest.OnCall(storetest.PutIfAbsent, 1, fault))
+			c := newCommitter(t, unguarded{store}, CommitOptions{})
+			_, err := c.Commit(t.Context(), readTxn(t, s.Mem, add("ours")))
+			if !errors.Is(err, ErrCleanedUp) || errors.Is(err, ErrOutcomeUnknown) {
+				t.Errorf("%s: %v", response, err)
+			}
+			if _, err := c.log.Commit(t.Context(), 1); !errors.Is(err, logstore.ErrNotFound) {
+				t.Errorf("%s: reading version 1: %v", response, err)
+			}
+		})
+	}
+}
+
+// A repeated call finds its commit, which then looks buried. It adds no file that could prove the opposite.
+func TestACommitOfAnEarlierCallIsNeverTakenBack(t *testing.T) {
+	for version := range int64(2) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTimedStore(t, eager)
+			txn := readTxn(t, s.Mem, basicProtocol, table(eager), `{"commitInfo":{"txnId":"ours"}}`)
+			if version == 0 {
+				s.Mem = &storetest.Mem{}
+				txn = &Transaction{ReadVersion: -1, Actions: txn.Actions, CommitInfo: txn.CommitInfo}
+			}
+			if _, err := newCommitter(t, s, CommitOptions{}).Commit(t.Context(), txn); err != nil {
+				t.Fatal(err)
+			}
+			name := deltalog.CommitName(version)
+			disguise := sync.OnceFunc(func() {
+				s.others(t, 2)
+				s.SetModTime(name, time.Now().Add(time.Second))
+				s.cleanUp(t, 0)
+			})
+			store := storetest.Faulty(s, func(c storetest.Call) storetest.Fault {
+				if c.Name == name {
+					disguise()
+				}
+				return nil
+			})
+			_, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn)
+			if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, errReused) {
+				t.Errorf("version %d: %v", version, err)
+			}
+			commitOf(t, s, version) // it is still there
+		})
+	}
+}
+
+// A lateListing is a store whose listings lack one name until some time.
+type lateListing struct {
+	logstore.Store
+	name  string
+	until time.Time
+}
+
+func (s lateListing) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {
+	return func(yield func(logstore.Entry, error) bool) {
+		for e, err := range s.Store.List(ctx, dir, startAfter) {
+			hidden := e.Name == s.name && time.Now().Before(s.until)
+			if !hidden && !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+func TestOnlyALastingGapCountsAsACleanUp(t *testing.T) {
+	const winners = 40 // too many to read by their names
+	for lasts, want := range map[time.Duration]error{time.Millisecond: nil, time.Hour: ErrCleanedUp} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTimedStore(t)
+			txn := readTxn(t, s.Mem, add("ours"))
+			s.others(t, winners)
+			if want != nil {
+				time.Sleep(time.Minute) // younger commits are safe from clean-ups
+			}
+			store := lateListing{Store: s, name: deltalog.CommitName(winners - 1), until: time.Now().Add(lasts)}
+			_, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn)
+			if !errors.Is(err, want) || s.has(t, "ours") != (want == nil) {
+				t.Errorf("a gap for %v: got %v, want %v", lasts, err, want)
+			}
+		})
+	}
+}
+
+func TestACleanUpFailsOnlyTheMembersThatNeedItsCommits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const oldestKept = 3
+		s := newTimedStore(t, eager)
+		var txns []*Transaction // by read version
+		for read := range oldestKept {
+			txns = append(txns, readTxn(t, s.Mem, add(fmt.Sprint(read))))
+			s.others(t, 1)
+		}
+		s.cleanUp(t, 0)
+		q := gathering(t, s, GroupOptions{})
+		for read, txn := range txns {
+			q.submit(t.Context(), fmt.Sprint(read), txn)
+		}
+		for read := range oldestKept - 1 {
+			if err := q.err(fmt.Sprint(read)); !errors.Is(err, ErrCleanedUp) {
+				t.Errorf("read version %d: %v", read, err)
+			}
+		}
+		got := <-q.answers[fmt.Sprint(oldestKept-1)]
+		if got.err != nil || got.Version != oldestKept+1 || got.Attempts != 1 {
+			t.Errorf("the member whose winners are kept: %+v", got)
 		}
 	})
 }

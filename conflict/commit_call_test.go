@@ -55,3 +55,14 @@ func TestEventsShowWhatCallersGet(t *testing.T) {
 		}
 	})
 }
+
+func TestTheEventOfAnInvalidTransactionHasItsID(t *testing.T) {
+	events := make(finishes, 1)
+	c := newCommitter(t, newTable(t), CommitOptions{Options: Options{Observer: events}})
+	txn := &Transaction{}
+	txn.Describe("WRITE", "test")
+	_, err := c.Commit(t.Context(), txn)
+	if e := <-events; err == nil || e.TxnID != txn.CommitInfo.TxnID() {
+		t.Errorf("%+v, %v", e, err)
+	}
+}

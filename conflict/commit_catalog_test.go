@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arbiter"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -133,5 +134,41 @@ func TestUnknownOutcomeNeverMatchesNotWritten(t *testing.T) {
 		t.Context(), readTxn(t, store, add("a")))
 	if !errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, logstore.ErrNotWritten) {
 		t.Errorf("%v", err)
+	}
+}
+
+// A permittingCatalog decides whether its clients may compact files.
+type permittingCatalog struct {
+	*arbiter.Store
+	allows bool
+}
+
+func (c permittingCatalog) AllowsCompaction() bool { return c.allows }
+
+func TestOnlyRearrangingRowsNeedsTheCatalogsPermission(t *testing.T) {
+	const moved = `"dataChange":false`
+	for _, tt := range []struct {
+		actions    []string
+		rearranges bool
+	}{
+		{[]string{add("new")}, false},
+		{[]string{add("old", moved)}, false},
+		{[]string{remove("old"), add("new")}, false},
+		{[]string{remove("old", moved), add("new", moved)}, true},
+	} {
+		for _, allows := range []bool{false, true} {
+			store := permittingCatalog{newManaged(t, &storetest.Mem{}), allows}
+			c := newCommitter(t, store, CommitOptions{})
+			if _, err := c.Commit(t.Context(), readTxn(t, store, add("old"))); err != nil {
+				t.Fatal(err)
+			}
+			var want error
+			if tt.rearranges && !allows {
+				want = deltalog.ErrCatalogManaged
+			}
+			if _, err := c.Commit(t.Context(), readTxn(t, store, tt.actions...)); !errors.Is(err, want) {
+				t.Errorf("%s, allowed %t: got %v, want %v", tt.actions, allows, err, want)
+			}
+		}
 	}
 }

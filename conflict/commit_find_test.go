@@ -3,12 +3,14 @@ package conflict
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -126,6 +128,36 @@ func TestResolveDoesNotCallAGoneVersionOpen(t *testing.T) {
 		if got, err := c.Resolve(context.Background(),
 			&OutcomeUnknownError{Version: tt.version, TxnID: tt.id}); got != tt.want || err != nil {
 			t.Errorf("%s: %v, %v, want %v", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+// Any set of commits is deleted before the listing, and any other set right after it.
+func TestFindTransactionReportsCommitsThatVanishDuringTheSearch(t *testing.T) {
+	const newest = 4
+	for early := range 1 << newest {
+		for late := range 1 << newest {
+			if early&late != 0 {
+				continue
+			}
+			_, listed := cleanedLog(t, newest, func(v int64) bool { return early>>v&1 != 0 })
+			faults := map[string]storetest.Fault{}
+			var want []deltalog.Range
+			for v := range int64(newest) {
+				if (early|late)>>v&1 == 0 {
+					continue
+				}
+				faults[deltalog.CommitName(v)] = storetest.Fail(logstore.ErrNotFound)
+				if len(want) == 0 || want[len(want)-1].Last < v-1 {
+					want = append(want, deltalog.Range{First: v})
+				}
+				want[len(want)-1].Last = v
+			}
+			store := storetest.Faulty(listed, func(c storetest.Call) storetest.Fault { return faults[c.Name] })
+			got, err := FindTransaction(t.Context(), deltalog.Open(store, deltalog.Options{}), "absent", FindOptions{})
+			if err != nil || !slices.Equal(got.Gone, want) {
+				t.Fatalf("early %04b, late %04b: got %+v, %v; want %v", early, late, got, err, want)
+			}
 		}
 	}
 }

@@ -342,3 +342,34 @@ func TestDeniedLookForSparkIsNotRetried(t *testing.T) {
 		})
 	}
 }
+
+// uncompared is an observer that keeps the reports of commits that weren't compared.
+type uncompared []NotCompared
+
+func (u *uncompared) Observe(_ context.Context, e Event) {
+	if report, ok := e.(NotCompared); ok {
+		*u = append(*u, report)
+	}
+}
+
+func TestCloseReportsAFailedComparisonOnlyIfThereAreCommits(t *testing.T) {
+	for commits := range 2 {
+		synctest.Test(t, func(t *testing.T) {
+			var reports uncompared
+			store := shared{newTable(t)}
+			c := newCommitter(t, store, CommitOptions{Options: Options{Observer: &reports}})
+			for range commits {
+				if _, err := c.Commit(t.Context(), readTxn(t, store, add("a"))); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := c.watch.comparing.Acquire(t.Context(), 1); err != nil { // like a comparison that hangs
+				t.Fatal(err)
+			}
+			c.Close()
+			if len(reports) != commits {
+				t.Errorf("%d commits: %+v", commits, reports)
+			}
+		})
+	}
+}

@@ -1,7 +1,13 @@
 package conflict
 
 import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -36,5 +42,35 @@ func TestCommittedHasWhatWasWritten(t *testing.T) {
 		if a, err := got.Written.Add(0); err != nil || a.Path != "a" || got.Written.Info.TxnID() != got.TxnID {
 			t.Errorf("%+v, %v", got.Written, err)
 		}
+	}
+}
+
+// The first write fails with an unknown outcome, and then the store stops responding to some kinds of requests.
+func TestTheBudgetEndsTheWaitForAnOutcome(t *testing.T) {
+	const budget = 20 * time.Second
+	for name, silent := range map[string][]storetest.Op{
+		"writes": {storetest.PutIfAbsent},
+		"reads":  {storetest.Get, storetest.Open, storetest.List},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := newTable(t)
+			var failed atomic.Bool
+			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+				switch {
+				case c.Op == storetest.PutIfAbsent && !failed.Swap(true):
+					return storetest.Fail(errNetwork)
+				case failed.Load() && slices.Contains(silent, c.Op):
+					return storetest.Delay(nil)
+				}
+				return nil
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), budget+time.Second)
+			defer cancel()
+			c := newCommitter(t, unguarded{store}, CommitOptions{Budget: budget})
+			_, err := c.Commit(ctx, readTxn(t, mem, add("a")))
+			if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, errTimedOut) {
+				t.Errorf("no response to %s: %v", name, err)
+			}
+		})
 	}
 }

@@ -94,3 +94,23 @@ func TestNoTextOfACommitIsTooLongForSpark(t *testing.T) {
 		t.Error("the caller's transaction has changed")
 	}
 }
+
+// Readers trust statistics by their engine. No single version was read, because each change follows those before it.
+func TestASharedVersionClaimsOnlyWhatHoldsForAllMembers(t *testing.T) {
+	for other, want := range map[string]string{"one": "one", "another": "deltaskip"} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newTable(t)
+			q := gathering(t, store, sharingChanges())
+			for id, engine := range []string{"one", other} {
+				name := fmt.Sprint("m", id)
+				txn := replacing(t, store, name, id)
+				txn.CommitInfo.SetString("engineInfo", engine)
+				q.submit(t.Context(), name, txn)
+			}
+			got := <-q.answers["m0"]
+			if got.err != nil || got.Written.Info.EngineInfo() != want || got.Written.Info.ReadVersion() != nil {
+				t.Errorf("%v: %s", got.err, lines(t, store, 1))
+			}
+		})
+	}
+}

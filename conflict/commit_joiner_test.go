@@ -1,0 +1,67 @@
+package conflict
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// Another writer commits while the first transaction is built. If it has the same application id, two instances of one
+// program are running, and a redo may write rows twice.
+func TestAJoinerRedoesOnlyWhatANewTransactionCanMend(t *testing.T) {
+	for _, tt := range []struct {
+		name, winner string
+		builds       int
+		want         error
+	}{
+		{"another application", batch("other", 1), 1, nil},
+		{"new rows", add("theirs"), 2, nil},
+		{"an earlier batch", batch("app", 1), 1, ConcurrentTransaction},
+		{"the same batch", batch("app", 2), 1, ErrAlreadyCommitted},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOffice(t, basicProtocol, table())
+			builds := 0
+			build := func(context.Context, []string) (*Transaction, error) {
+				txn := o.txn("ours", add("ours"), batch("app", 2))
+				txn.ReadWholeTable = true
+				builds++
+				if builds == 1 {
+					o.put(deltalog.CommitName(1), tt.winner)
+				}
+				return txn, nil
+			}
+			joiner := Joiner[int, string]{Committer: newGroup(t, o.store, GroupOptions{}), Build: build}
+			defer joiner.Committer.Close()
+			_, err := joiner.Commit(t.Context(), []int{1}, "call")
+			if !errors.Is(err, tt.want) || builds != tt.builds {
+				t.Errorf("%s: got %v after %d builds, want %v after %d", tt.name, err, builds, tt.want, tt.builds)
+			}
+		})
+	}
+}
+
+func TestAJoinerChangesOnlyIDsThatMayRepeat(t *testing.T) {
+	for _, chosen := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newTable(t)
+			txn := readTxn(t, store, add("a"))
+			txn.Describe("WRITE", "test")
+			if chosen {
+				txn.CommitInfo.SetString("txnId", "request")
+			}
+			build := func(context.Context, []string) (*Transaction, error) { return txn, nil }
+			joiner := Joiner[int, string]{Committer: newGroup(t, store, GroupOptions{}), Build: build}
+			defer joiner.Committer.Close()
+			got, err := joiner.Commit(t.Context(), []int{1}, "call")
+			suffix, kept := strings.CutPrefix(got.TxnID, txn.CommitInfo.TxnID())
+			if err != nil || !kept || (suffix != "") != chosen {
+				t.Errorf("%s became %s: %v", txn.CommitInfo.TxnID(), got.TxnID, err)
+			}
+		})
+	}
+}

@@ -1,0 +1,65 @@
+package conflict
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/uuid"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+// The log has a transaction in one version. The windows of its offers begin or end near that version, or near the end
+// of the log. A window begins beyond the end if the table was restored from a backup.
+func TestOnlyTheWindowOfItsOwnTableDecidesAnOffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const holder = offerWindow + 2
+		const newest = holder + offerWindow + 1
+		o := newOffice(t)
+		c := newCommitter(t, o.store, CommitOptions{})
+		defer c.Close()
+		begin(t, c)
+		for version := int64(1); version <= newest; version++ {
+			o.put(deltalog.CommitName(version), fmt.Sprintf(`{"commitInfo":{"txnId":"%d"}}`, version))
+		}
+		if err := c.readToEnd(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		id := fmt.Sprint(holder)
+		for _, from := range []int64{1, 2, 3, holder, holder + 1, holder + 2, holder + 3, newest + 1, newest + 2} {
+			offer := offerName{from, uuid.NewString()}
+			d, err := c.newOfferSearch(offer, "t", id).advance(t.Context())
+			accepted := from <= holder && holder <= offer.last()
+			decided := accepted || offer.last() <= newest
+			if err != nil || (d != nil) != decided || decided && (d.commits[id] != nil) != accepted {
+				t.Fatalf("from version %d: %+v, %v", from, d, err)
+			}
+			d, err = c.newOfferSearch(offer, "an earlier table", id).advance(t.Context())
+			if !errors.Is(err, errReplaced) {
+				t.Fatalf("from version %d of an earlier table: %+v, %v", from, d, err)
+			}
+		}
+	})
+}
+
+// The member with the oldest read version can't be encoded, so it drops out while the offer is made.
+func TestAnOfferIsNamedAfterTheMembersThatItHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, q := offering(t, sharingChanges())
+		old := replacing(t, o.store, "old", 1)
+		old.ReadVersion = 0
+		old.ReadDomains = []string{"\xff"}
+		q.submit(t.Context(), "new", replacing(t, o.store, "new", 2))
+		q.submit(t.Context(), "old", old)
+		name, _ := o.awaitOffer()
+		if offer, ok := parseOfferName(path.Base(name)); ok && offer.from != 2 {
+			t.Errorf("the offer is from version %d", offer.from)
+		}
+		for _, name := range []string{"new", "old"} {
+			q.version(name)
+		}
+	})
+}
