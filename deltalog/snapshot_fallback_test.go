@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -251,5 +252,65 @@ func TestLogNoticesDamageOnce(t *testing.T) {
 	got := []bool{before, log.NoticedDamage(), log.NoticedDamage()}
 	if err != nil || !slices.Equal(got, []bool{false, true, false}) {
 		t.Errorf("before the read, and twice after it: %v, %v", got, err)
+	}
+}
+
+// A file gets a deletion vector in version 2. A remove without that vector and a damaged checkpoint have any versions.
+func TestOnlyAStrayRemoveUpToTheCheckpointPreventsAFallback(t *testing.T) {
+	const marked, newest = 2, 4
+	for stray := int64(1); stray <= newest; stray++ {
+		for damaged := int64(1); damaged <= newest; damaged++ {
+			commits := make([][]string, newest+1)
+			for version := range commits {
+				commits[version] = []string{removeLine("unrelated")}
+			}
+			commits[0] = []string{addLine("a"), removeLine("earlier")}
+			commits[marked] = []string{withVector(addLine("a"), "v")}
+			commits[stray] = append(commits[stray], removeLine("a"))
+			mem := newTable(t, commits...)
+			put(t, mem, classicName(damaged), "no Parquet")
+
+			var want error
+			if marked < stray && stray <= damaged {
+				want = checkpoint.ErrCorrupt
+			}
+			s, err := deltalog.Open(mem, deltalog.Options{}).Snapshot(t.Context(), at(newest))
+			if !errors.Is(err, want) {
+				t.Fatalf("remove in version %d, checkpoint %d: got %v, want %v", stray, damaged, err, want)
+			}
+			if err == nil {
+				s.Close()
+			}
+		}
+	}
+}
+
+// Each checkpoint copies the one before it, so all from some version on lack a file.
+func TestACorrectionAvoidsEveryCheckpointThatLacksTheFile(t *testing.T) {
+	const newest = 3
+	for firstWrong := int64(1); firstWrong <= newest; firstWrong++ {
+		files := []string{addLine("lost"), addLine("1"), addLine("2"), addLine("3")}
+		mem := newTable(t, slices.Collect(slices.Chunk(files, 1))...)
+		put(t, mem, "lost", "rows")
+		for version := int64(1); version <= newest; version++ {
+			kept := files[:version+1]
+			if version >= firstWrong {
+				kept = kept[1:]
+			}
+			put(t, mem, checkpointName(version), checkpointLines(version, kept...)...)
+		}
+		put(t, mem, fmt.Sprintf("%s/%020d.crc", deltalog.Dir, newest), `{"numFiles":4,"tableSizeBytes":4}`)
+		for version := range int64(newest) { // so old that a checkpoint may have dropped their tombstones
+			mem.SetModTime(deltalog.CommitName(version), time.Unix(1, 0))
+			mem.SetModTime(checkpointName(version+1), time.Unix(1, 0).AddDate(1, 0, 0))
+		}
+		var got []string
+		read := func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
+			got, err = paths(s.Adds(t.Context()))
+			return err
+		}
+		if err := snapshot(t, mem, at(newest)).Verified(t.Context(), read); err != nil || len(got) != len(files) {
+			t.Errorf("wrong from version %d on: %v, %v", firstWrong, got, err)
+		}
 	}
 }

@@ -304,3 +304,19 @@ func TestSnapshotReadsNoCommitOfAnotherTable(t *testing.T) {
 		}
 	}
 }
+
+func TestNextHasJustTheChecksumOfItsVersion(t *testing.T) {
+	mem := newTable(t, []string{addLine("0")})
+	s := snapshot(t, mem, deltalog.SnapshotOptions{})
+	for _, wrongChecksum := range []bool{true, false, true} {
+		version := s.Version + 1
+		put(t, mem, deltalog.CommitName(version), addLine(fmt.Sprint(version)))
+		if wrongChecksum {
+			put(t, mem, fmt.Sprintf("%s/%020d.crc", deltalog.Dir, version), `{"numFiles":9,"tableSizeBytes":9}`)
+		}
+		s = nextOf(t, s)
+		if err := s.Validate(t.Context()); (err != nil) != wrongChecksum {
+			t.Errorf("version %d: %v", version, err)
+		}
+	}
+}
