@@ -108,3 +108,84 @@ func TestCommitsAreWatchedForAWhile(t *testing.T) {
 		}
 	})
 }
+
+// A head has relied on a checksum file. If the entry of an unread commit then changes, nothing can confirm that head.
+func TestAnotherEntryOfASkippedCommitOutdatesViews(t *testing.T) {
+	for version, skipped := range map[int64]bool{3: false, 4: true, 5: true, 6: true, 7: false} {
+		for _, read := range []string{"never", "before", "after"} {
+			for _, tag := range []string{"same", "other"} {
+				l := New(true)
+				basis := l.Basis()
+				first := OfEntry(entry("same"))
+				l.SeeCommit(version, first)
+				if read == "before" {
+					l.SeeCommit(version, first.WithText(1))
+				}
+				l.Skip(Range{First: 4, Last: 6})
+				if read == "after" {
+					l.SeeCommit(version, first.WithText(1))
+				}
+				l.Settle(version, entry(tag), read != "never")
+				want := skipped && read == "never" && tag == "other"
+				if basis.Outdated() != want || basis.Contradicted(version) {
+					t.Errorf("version %d, read %s, %s tag: outdated=%t", version, read, tag, basis.Outdated())
+				}
+			}
+		}
+	}
+}
+
+// Other goroutines may change the ledger between a listing and its call of Settle.
+func TestAnEntryVouchesOnlyForContentsThatWereCompared(t *testing.T) {
+	listed := entry("listed")
+	for _, size := range []int64{listed.Size, listed.Size + 1} {
+		for _, compared := range []bool{false, true} {
+			l := New(true)
+			basis := l.Basis()
+			l.SeeCommit(5, OfEntry(logstore.Entry{Size: size, ETag: "read"}).WithText(1))
+			l.Settle(5, listed, compared)
+			doubted, _ := l.Doubts(5, listed)
+			l.SeeCommit(5, OfEntry(listed))
+			trusted := !doubted && !basis.Contradicted(5)
+			if trusted != (compared && size == listed.Size) {
+				t.Errorf("size %d, compared %t: trusted=%t", size, compared, trusted)
+			}
+		}
+	}
+}
+
+// A listing ends with version 5. It proves that a later commit was deleted only if it began after that was seen.
+func TestAListingEndsOnlyTheWatchOfDeletedCommits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		versions := []int64{5, 6, 7}
+		for _, delay := range []time.Duration{-1, 0, 1} {
+			for _, overwritten := range versions {
+				l := New(true)
+				basis := l.Basis()
+				for _, version := range versions {
+					l.SeeCommit(version, OfEntry(entry("a")).WithText(1))
+				}
+				l.SeeEnd(5, entry("a"), time.Now().Add(delay))
+				l.SeeCommit(overwritten, OfEntry(entry("b")).WithText(2))
+				deleted := overwritten > 5 && delay > 0
+				if got := basis.Contradicted(overwritten); got == deleted {
+					t.Errorf("version %d, listed %v later: contradicted=%t", overwritten, delay, got)
+				}
+			}
+		}
+	})
+}
+
+// A commit is overwritten when the log has much newer ones.
+func TestAWatchedCommitIsComparedAtAnyAge(t *testing.T) {
+	for _, watches := range []bool{false, true} {
+		l := New(watches)
+		basis := l.Basis()
+		l.SeeCommit(5, OfEntry(entry("a")).WithText(1))
+		l.SeeEnd(6, logstore.Entry{ModTime: entry("a").ModTime.Add(2 * WatchedFor)}, time.Now())
+		l.SeeCommit(5, OfEntry(entry("b")).WithText(2))
+		if got := basis.Contradicted(5); got != watches {
+			t.Errorf("watches %t: contradicted=%t", watches, got)
+		}
+	}
+}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -54,5 +57,36 @@ func TestRespellersAreKnownByTheirCommits(t *testing.T) {
 		if Respells(info) != want {
 			t.Errorf("%s: want %t", client, want)
 		}
+	}
+}
+
+func TestCallersShareASearchUnlessItsCheckpointIsDeleted(t *testing.T) {
+	for listed, want := range map[Checkpoint][]Search{
+		newer:   {{From: older, To: newer}},
+		current: {{From: older, To: newer}, {From: older, To: current}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := New(false)
+			l.SeeCheckpoint(newer, 0, l.Basis())
+			var searches []Search
+			keepsPaths := func(_ context.Context, s Search) (bool, error) {
+				searches = append(searches, s)
+				time.Sleep(time.Second)
+				l.SeeCheckpoint(listed, 0, l.Basis())
+				return true, nil
+			}
+			var callers sync.WaitGroup
+			for range 2 {
+				callers.Go(func() {
+					if got, err := l.Respelling(t.Context(), older, keepsPaths); got != NoCheckpoint || err != nil {
+						t.Errorf("%+v, %v", got, err)
+					}
+				})
+			}
+			callers.Wait()
+			if !slices.Equal(searches, want) {
+				t.Errorf("got %+v, want %+v", searches, want)
+			}
+		})
 	}
 }
