@@ -21,7 +21,11 @@ func adopts(t *testing.T, protocol, before string, winner ...string) bool {
 
 // The test tries each change between the values of a property, with and without its table feature. "-" means unset.
 func TestWhichChangesOfAPropertyAreAdopted(t *testing.T) {
-	const turnOn, set = "->true false>true", "->1 ->2"
+	// A change is written as old>new.
+	const (
+		turnOn = "->true false>true"
+		set    = "->1 ->2"
+	)
 	for _, tt := range []struct {
 		property, values, feature string
 		with, without             string // the changes that are adopted

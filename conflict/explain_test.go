@@ -129,3 +129,30 @@ func TestExplainWhoseFilesDontCount(t *testing.T) {
 		})
 	}
 }
+
+func TestExplainCountsTheMarksOfBothSides(t *testing.T) {
+	table := newSmallTable(t, smallShape{})
+	winner := table.plan(markThirties, table.start, 1)
+	log := logOf(t, 0, table.start.committing(winner.txn.Actions).log...)
+	c := checker(t, log, Options{DataFiles: table.data.store})
+	for _, tt := range []struct {
+		deleted       idSpan
+		yours, theirs int64
+		obstacle      error
+	}{
+		{deleted: twenties, yours: 1, theirs: 1},
+		{deleted: idSpan{20, 39}, yours: 2, theirs: 1, obstacle: errSameRows},
+		{deleted: anyID, obstacle: errLoserRemoves},
+	} {
+		statement := smallStatement{operation: "DELETE", run: func(p *smallPlan) { p.mark(tt.deleted) }}
+		loser := table.plan(statement, table.start, 2)
+		e, err := c.Explain(t.Context(), &loser.txn, Newest)
+		if err != nil || len(e.Winners[0].Shared) != 1 {
+			t.Fatalf("deleting %v: %+v, %v", tt.deleted, e, err)
+		}
+		got := e.Winners[0].Shared[0]
+		if got.Yours != tt.yours || got.Theirs != tt.theirs || got.Obstacle != tt.obstacle {
+			t.Errorf("deleting %v: %+v", tt.deleted, got)
+		}
+	}
+}

@@ -158,7 +158,7 @@ func TestASelectionConfirmsNothingForALaterVersion(t *testing.T) {
 }
 
 // A compaction that misspells a source doubles its rows. Only a selection proves that the loser read none of them.
-func TestWhoMayIgnoreAMisspelledCompaction(t *testing.T) {
+func TestOnlyASelectionExcusesAMisspelledCompaction(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		change func(*Transaction)

@@ -63,8 +63,8 @@ func TestAQueryMayHaveRunAtTheEarliestKnownTime(t *testing.T) {
 			{"both times are now", now.UnixMilli(), now.UnixMilli(), Clear},
 			{"the version is older", lastWeek.UnixMilli(), now.UnixMilli(), Conflicting},
 			{"commitInfo is older", now.UnixMilli(), lastWeek.UnixMilli(), Conflicting},
-			{"microseconds say nothing", lastWeek.UnixMicro(), now.UnixMilli(), Conflicting},
-			{"the least time that says nothing", maxMillis, now.UnixMilli(), Conflicting},
+			{"a time in microseconds is unknown", lastWeek.UnixMicro(), now.UnixMilli(), Conflicting},
+			{"the least time that is too large for milliseconds", maxMillis, now.UnixMilli(), Conflicting},
 		} {
 			txn := keyedBy(t, "date")
 			txn.Reads = []Read{{SQL: "k = current_date()"}}

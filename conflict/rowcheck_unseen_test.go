@@ -29,6 +29,10 @@ func TestUnseenRowsFollowTheirFiles(t *testing.T) {
 			{"a file is added twice", []string{add("g", others), add("g", others)}, "beg"},
 		},
 		{
+			{"a blind append", []string{blind, add("a", others), add("b", others)}, "ab"},
+			{"two unseen files merge", append(moving("a", "c"), remove("b", noDataChange)), "abc"},
+		},
+		{
 			{"a backfill", []string{infoLine(backfillOperation), add("a", noDataChange)}, ""},
 			{"an unbackfill", []string{infoLine(unbackfillOperation), add("a", noDataChange)}, ""},
 			{"a file is removed twice", []string{remove("a"), remove("a"), add("a", others)}, "a"},

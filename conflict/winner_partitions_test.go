@@ -21,6 +21,8 @@ func TestAnErrorOnANewPartitionIsAConflict(t *testing.T) {
 		{`"x"`, []string{`'x' LIKE k ESCAPE '!'`}, Clear},
 		{`"x!"`, []string{`'x' LIKE k ESCAPE '!'`}, Conflicting},
 		{`"x"`, []string{`CAST(k AS INT) = 1`}, Conflicting},
+		{`""`, []string{`CAST(k AS INT) = 1`}, Clear}, // an empty text is NULL
+		{`""`, []string{`CAST(nvl2(k, '1', 'x') AS INT) = 1`}, Conflicting},
 		{`null`, []string{`CAST(k AS INT) = 1`}, Clear},
 		{`"x"`, []string{`k <> 'x' AND CAST(k AS INT) = 1`}, Clear},
 		{`"x"`, []string{`k <> 'x' AND CAST(k AS INT) = 1`, `CAST(k AS INT) > 1`}, Conflicting},
@@ -29,7 +31,7 @@ func TestAnErrorOnANewPartitionIsAConflict(t *testing.T) {
 		for _, mode := range []Mode{Off, Stats, Exact} {
 			txn := keyedBy(t, "string")
 			for _, condition := range tt.conditions {
-				txn.Reads = append(txn.Reads, Read{SQL: condition + " AND k < 'a'"})
+				txn.Reads = append(txn.Reads, Read{SQL: condition + " AND k > 'z'"})
 			}
 			if mode == Exact { // statistics keep the file, and its rows rule it out
 				txn.Reads = append(txn.Reads, Read{SQL: "id = 5"})

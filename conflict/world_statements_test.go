@@ -80,6 +80,24 @@ var allStatements = slices.Concat(commonStatements, []smallStatement{
 	{"COMPUTE STATS", "of all files", func(p *smallPlan) { p.addAgain() }},
 })
 
+// rareStatements have actions on files whose rows they leave alone.
+var rareStatements = []smallStatement{
+	{"COMPUTE STATS", "after reading 20s", func(p *smallPlan) {
+		p.read(twenties)
+		p.addAgain()
+	}},
+	{"REORG", "that adds the other files again", func(p *smallPlan) {
+		for _, f := range p.files[1:] {
+			p.add(f)
+		}
+		p.purge()
+	}},
+	{"DELETE", "110s, and copy the first file's vector", func(p *smallPlan) {
+		p.mark(hundreds)
+		p.copyVector(p.files[0])
+	}},
+}
+
 // An idSpan is the condition that id is between two values.
 type idSpan struct{ low, high int64 }
 
@@ -211,6 +229,13 @@ func (p *smallPlan) restore(span idSpan) {
 	}
 }
 
+// copyVector stores a file's deletion vector in another place.
+func (p *smallPlan) copyVector(f *action.Add) {
+	deleted := minusRows(p.table.stored(f), p.table.live(f))
+	p.remove(f)
+	p.add(p.table.without(f, deleted...))
+}
+
 func (p *smallPlan) addAgain() {
 	for _, f := range p.files {
 		p.readFile(f)
@@ -218,7 +243,7 @@ func (p *smallPlan) addAgain() {
 	}
 }
 
-// compact replaces the files of each hundred by those that write adds.
+// compact removes the files of each hundred, and calls write to add their replacements.
 func (p *smallPlan) compact(write func(sources []*action.Add)) {
 	for hundred := range int64(2) {
 		var sources []*action.Add

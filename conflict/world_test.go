@@ -73,6 +73,27 @@ func TestWorldWithVagueReads(t *testing.T) {
 	})
 }
 
+// Under SnapshotIsolation, no added file hides a missed conflict over a removed one.
+func TestWorldWithReadsOfTheWholeTable(t *testing.T) {
+	playWorlds(t, smallWorld{winners: allStatements, losers: commonStatements, levels: allLevels}, []smallRules{
+		{name: "some files are listed", options: allRowOptions, loser: readWholeTableBesideFiles, cleared: 267},
+	})
+}
+
+func TestWorldWithRareStatements(t *testing.T) {
+	statements := slices.Concat(commonStatements, rareStatements)
+	playWorlds(t, smallWorld{winners: statements, losers: statements}, []smallRules{
+		{name: "all options", options: allRowOptions, partial: true, cleared: 114},
+		{name: "no Compaction", options: Options{Mode: Exact, RemovedRows: true, Rearranged: true}, cleared: 68},
+	})
+}
+
+func TestWorldWithoutCommitInfo(t *testing.T) {
+	playWorlds(t, smallWorld{winners: commonStatements, losers: commonStatements, lacksInfo: true}, []smallRules{
+		{name: "by rows", options: allRowOptions, cleared: 60},
+	})
+}
+
 func TestWorldWithoutReadFiles(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, losers: allStatements}, []smallRules{
 		{name: "off", loser: omitReadFiles, cleared: 34},
@@ -146,6 +167,7 @@ func TestWorldWithTwoWinners(t *testing.T) {
 	})
 }
 
+// A sorting may move a row that the loser has read to a file that it doesn't change. The next winner deletes it there.
 func TestWorldWithTwoWinnersAndNoReadFiles(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, depth: 2, losers: commonStatements}, []smallRules{
 		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 536},
@@ -167,6 +189,7 @@ type smallWorld struct {
 	depth           int     // the number of winners in a race; 0 means one
 	levels          []Level // nil means Serializable
 	oldest          int64   // the first version that the log still has
+	lacksInfo       bool    // the winners write no commitInfo
 }
 
 // smallRules say how the races of a world are checked.
@@ -243,7 +266,11 @@ func (g *smallGame) win(h smallHistory, statement smallStatement) smallHistory {
 	if err != nil {
 		g.t.Fatalf("%s: %s after %q: %v", g.rules.name, statement, h.winners, err)
 	}
-	h.smallVersion = h.committing(prepared.commit())
+	actions := prepared.commit()
+	if g.lacksInfo {
+		actions = actions[1:]
+	}
+	h.smallVersion = h.committing(actions)
 	h.winners = append(slices.Clip(h.winners), statement)
 	h.sortings = c.sortings.recent
 	switch {
@@ -307,7 +334,8 @@ func (p *smallPlan) judgeReads(h smallHistory, level Level) error {
 	if level == WriteSerializable {
 		missed = minusRows(missed, h.late)
 	}
-	if len(missed) > 0 && level != SnapshotIsolation {
+	// A loser that changes no row counts as run at its read version.
+	if len(missed) > 0 && level != SnapshotIsolation && p.changesRows() {
 		return fmt.Errorf("it has missed the rows %v", missed)
 	}
 	return nil
@@ -351,6 +379,12 @@ func readWholeTable(p *smallPlan) {
 		p.conditions = []idSpan{anyID}
 		p.seen = p.table.live(p.files...)
 	}
+}
+
+func readWholeTableBesideFiles(p *smallPlan) {
+	files := p.txn.ReadFiles
+	readWholeTable(p)
+	p.txn.ReadFiles = files
 }
 
 const withSubquery = "id IN (SELECT id FROM t)"
