@@ -98,6 +98,16 @@ func v2Forms(state *checkpoint.State) []checkpointForm {
 	}
 }
 
+// rivalForms has two V2 checkpoints of one version, each with its own sidecars.
+func rivalForms(state *checkpoint.State) []checkpointForm {
+	both := checkpointFiles(state, checkpoint.WriteOptions{V2: true})
+	maps.Copy(both, checkpointFiles(state, checkpoint.WriteOptions{V2: true}))
+	return []checkpointForm{
+		{name: "none"},
+		{name: "two writers", files: both, whole: true},
+	}
+}
+
 func firstSidecar(topLevel []byte) string {
 	_, rest, _ := strings.Cut(string(topLevel), `{"sidecar":{"path":"`)
 	name, _, _ := strings.Cut(rest, `"`)

@@ -206,4 +206,7 @@ func TestStoreWithoutAWalkIsNotSearched(t *testing.T) {
 	if name, err := maintenance.FirstFile(t.Context(), log); name != "" || err != nil {
 		t.Errorf("%q, %v", name, err)
 	}
+	table.log = log
+	table.tidy(maintenance.TidyOptions{})
+	table.expect(false, "f0") // the commits lead to it
 }

@@ -29,6 +29,10 @@ func TestVacuumKeepsTheRowsOfAllShortV2Logs(t *testing.T)    { tryShortLogs(t, v
 func TestTidyKeepsTheRowsOfAllShortClassicLogs(t *testing.T) { tryShortLogs(t, classicLog, "tidy") }
 func TestTidyKeepsTheRowsOfAllShortV2Logs(t *testing.T)      { tryShortLogs(t, v2Log, "tidy") }
 
+func TestTwoCheckpointsOfOneVersionKeepTheirSidecars(t *testing.T) {
+	tryShortLogs(t, logFamily{v2Log.features, rivalForms}, "tidy")
+}
+
 // A logFamily has the forms of checkpoints that the protocol allows in one table.
 type logFamily struct {
 	features []string

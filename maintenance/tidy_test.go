@@ -392,7 +392,7 @@ func TestTidyGoesOnAfterMetadataWithTheSameProperties(t *testing.T) {
 func TestTidyIgnoresAnImpossibleMark(t *testing.T) {
 	for _, text := range []string{"-1", "99", strings.Repeat("1", 200)} {
 		table := tableWithGarbage(t)
-		table.putAll(fileSet{deltalog.Dir + "/_deltaskip/tidied": []byte(text)})
+		table.putAll(fileSet{ownMark: []byte(text)})
 		table.tidy(maintenance.TidyOptions{})
 		table.expect(false, "f0")
 	}
