@@ -81,6 +81,12 @@ func inPartition(text, typed string) string {
 	return fmt.Sprintf(`"partitionValues":[{"key":"p","value":%q}],"partitionValues_parsed":{"p":%q}`, text, typed)
 }
 
+// Lengths of prefixes of formsOfStatistics.
+const (
+	withStructs     = 3 // each add has a struct
+	withoutOddities = 6 // no add has a deletion vector or a partial struct
+)
+
 // formsOfStatistics returns kinds of rows. Where a struct can't be trusted, it claims the id 1.
 func formsOfStatistics() []string {
 	const vector = `"deletionVector":{"storageType":"u","pathOrInlineDv":"01234567890123456789"}`
@@ -112,13 +118,28 @@ func TestPairsOfAddsInPages(t *testing.T) {
 	kinds := formsOfStatistics()
 	checkPairsOfAdds(t, kinds, 100, pagesOfTwo...)
 	checkPairsOfAdds(t, kinds[:len(kinds)-1], 100, pagesOfTwo...) // the last kind protects its whole row group
-	checkPairsOfAdds(t, kinds[:3], 100, pagesOfTwo...)            // if all adds have structs, tombstones protect no page
+	checkPairsOfAdds(t, kinds[:withStructs], 100, pagesOfTwo...)  // tombstones then protect no page
 }
 
 func TestPairsOfAddsWithoutStatisticsInTheFooter(t *testing.T) {
 	for _, leaf := range []string{"add.path", "add.stats", "add.stats_parsed.numRecords"} {
 		checkPairsOfAdds(t, formsOfStatistics(), 20, append(pagesOfTwo, parquet.WithStatsFor(leaf, false))...)
 	}
+}
+
+func TestPairsOfAddsWithoutOneOfTheirColumns(t *testing.T) {
+	kinds := formsOfStatistics()[:withoutOddities]
+	for _, column := range []string{"deletionVector", "stats", "stats_parsed", "partitionValues_parsed"} {
+		t.Run(column, func(t *testing.T) {
+			add := withoutField(addWithBounds(arrow.PrimitiveTypes.Int64), column)
+			store := byArrow(t, storeOfKinds(t, add, pairsOf(kinds)), 2)
+			checkRoutes(t, opened(t, store), opened(t, newRemoteStore(store)), "id = 9 AND p = '0'", nil)
+		})
+	}
+}
+
+func withoutField(s *arrow.StructType, name string) *arrow.StructType {
+	return arrow.StructOf(slices.DeleteFunc(s.Fields(), func(f arrow.Field) bool { return f.Name == name })...)
 }
 
 func checkPairsOfAdds(t *testing.T, kinds []string, groupRows int64, o ...parquet.WriterProperty) {
@@ -145,6 +166,25 @@ func checkExcludedAreCounted(t *testing.T, c *checkpoint.Checkpoint, sql string)
 		got.Add(census.Stats())
 		if want := counts(t, c, p, checkpoint.Scan{Seen: seen}); got != want {
 			t.Errorf("%s: counted %+v, and without pruning %+v", sql, got, want)
+		}
+	}
+}
+
+func TestTombstonesOfAPrunedRowGroupAreNotCounted(t *testing.T) {
+	store := storeOfKinds(t, addWithBounds(arrow.PrimitiveTypes.Int64), []string{tombstone, asStruct(statsOf(1, 1))})
+	for _, hasCounts := range []bool{true, false} {
+		adds := 0
+		scan := checkpoint.Scan{
+			Prune: func(*colstats.Batch) []uint64 { return []uint64{0} },
+			Left: &checkpoint.Left{Take: func(b *colstats.Batch) error {
+				adds += b.Len()
+				return nil
+			}},
+		}
+		c := opened(t, byArrow(t, store, 2, parquet.WithStats(hasCounts)))
+		survivors(t, c, compile(t, lateTable(t), "id = 9"), scan)
+		if adds != 1 {
+			t.Errorf("counted %d adds; the footer has null counts: %t", adds, hasCounts)
 		}
 	}
 }

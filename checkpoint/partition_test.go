@@ -143,6 +143,46 @@ func TestATypedNullIsNULLOnlyIfItsTextIs(t *testing.T) {
 	checkTypedPartitions(t, pairs, []string{"p", "q"}, parquet.WithDictionaryDefault(false))
 }
 
+// A full dictionary lacks the keys of later pages.
+func TestAKeyBeyondTheDictionaryHidesNoMissingKey(t *testing.T) {
+	type texts = map[string]*string
+	day := new("2024-01-07")
+	kinds := []partitionKind{
+		{texts: texts{"q": day}},
+		{texts: texts{"z": nil}},
+	}
+	checkTypedPartitions(t, kinds, []string{"q"},
+		parquet.WithDictionaryPageSizeLimit(1), parquet.WithBatchSize(1), parquet.WithDataPageSize(1))
+}
+
+func TestATypedNullWithoutAMapMayBeNULL(t *testing.T) {
+	add := withoutField(addWithBounds(arrow.PrimitiveTypes.Int64), "partitionValues")
+	store := storeOfKinds(t, add, []string{`"partitionValues_parsed":{"p":null}`})
+	checkFirstSurvives(t, newRemoteStore(store), "long", "p IS NULL")
+}
+
+// The writer's zone may differ from the reader's.
+func TestTheTextOfATimestampOutweighsItsTypedValue(t *testing.T) {
+	const fields = `[{"name":"id","type":"long"},{"name":"p","type":"timestamp"}]`
+	table, err := schema.Parse(`{"type":"struct","fields":`+fields+`}`, []string{"p"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := arrow.BinaryTypes.String
+	typed := group("p", arrow.FixedWidthTypes.Timestamp_us)
+	add := group("path", text, "partitionValues", arrow.MapOf(text, text), "partitionValues_parsed", typed)
+	const noon, evening = "2024-01-07T12:00:00Z", "2024-01-07T20:00:00Z"
+	store := storeOfKinds(t, add, []string{inPartition(noon, evening), inPartition(evening, noon)})
+	c := opened(t, byArrow(t, store, 1, keepDictionaries))
+	p := compile(t, table, "p = TIMESTAMP '"+noon+"'")
+	if got := survivors(t, c, p, checkpoint.Scan{Prune: p.Prune()}); !slices.Equal(got, []string{"0"}) {
+		t.Errorf("%v survive", got)
+	}
+}
+
+// Without a codec, Arrow drops small dictionaries.
+var keepDictionaries = parquet.WithCompression(compress.Codecs.Snappy)
+
 // checkTypedPartitions compares the facts of q in row groups of two rows with those of the texts alone.
 func checkTypedPartitions(t *testing.T, kinds []partitionKind, columns []string, o ...parquet.WriterProperty) {
 	t.Helper()
@@ -165,7 +205,7 @@ func checkTypedPartitions(t *testing.T, kinds []partitionKind, columns []string,
 	}
 	text := arrow.BinaryTypes.String
 	add := group("path", text, "partitionValues", arrow.MapOf(text, text), "partitionValues_parsed", group(typed...))
-	o = append(o, parquet.WithCompression(compress.Codecs.Snappy)) // without a codec, Arrow drops small dictionaries
+	o = append(o, keepDictionaries)
 	c := opened(t, newRemoteStore(inTheOldCalendar(t, storeOfKinds(t, add, rows), 2, o...)))
 
 	layout := compile(t, table, "q = '2024-01-07'").Layout()

@@ -88,8 +88,7 @@ func TestTypedValuesOfAnOldDeltaRSProveNothing(t *testing.T) {
 		"double":       arrow.PrimitiveTypes.Float64,
 		"decimal(9,2)": &arrow.Decimal128Type{Precision: 9, Scale: 2},
 	} {
-		fields := slices.DeleteFunc(addWithBounds(id).Fields(), func(f arrow.Field) bool { return f.Name == "stats" })
-		withoutText := storeOfKinds(t, arrow.StructOf(fields...), []string{wrong})
+		withoutText := storeOfKinds(t, withoutField(addWithBounds(id), "stats"), []string{wrong})
 		checkFirstSurvives(t, byArrow(t, withoutText, 1, oldDeltaRS), name, "id = 9")
 	}
 }
