@@ -272,10 +272,12 @@ func (r *rowCheck) rebase() {
 // readMoved updates the files that the loser has read. If the loser read any of the files that the winner compacted, it
 // counts as having read the files that contain their rows now.
 //
-// A file that the loser removes counts as read. If the read files were inferred, it isn't among them, and a sorting may
-// have moved some of its rows to a file that the loser doesn't change.
+// Inferred read files leave out those that the loser removes. A compaction moves all rows of such a file to one that
+// the loser then changes. But a sorting may move some of them to other files, so there it counts as read.
 func (r *rowCheck) readMoved() {
-	if len(r.knownRemoved()) == 0 {
+	sorts := hasSortings(r.w.Info)
+	wasRead := func(f *changedFile) bool { return sorts || r.t.read.files[f.path] != nil }
+	if !slices.ContainsFunc(r.knownRemoved(), wasRead) {
 		return
 	}
 	for path, place := range r.w.addedFiles().byFile {

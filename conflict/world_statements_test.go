@@ -29,6 +29,7 @@ var (
 var (
 	markThirties      = smallStatement{"DELETE", "30s by vectors", func(p *smallPlan) { p.mark(thirties) }}
 	markFifties       = smallStatement{"DELETE", "50s by vectors", func(p *smallPlan) { p.mark(fifties) }}
+	compactWithRecord = smallStatement{"OPTIMIZE", "with a record", func(p *smallPlan) { p.compact(p.concatenate) }}
 	backfillStatement = smallStatement{backfillOperation, "of all files", (*smallPlan).addAgain}
 )
 
@@ -37,7 +38,7 @@ var coreStatements = []smallStatement{
 	{"WRITE", "20s blindly", func(p *smallPlan) { p.insert(20, 90) }},
 	markThirties,
 	markFifties,
-	{"OPTIMIZE", "with a record", func(p *smallPlan) { p.compact(p.concatenate) }},
+	compactWithRecord,
 	{"OPTIMIZE", "by sorting", func(p *smallPlan) { p.compact(p.sort) }},
 }
 

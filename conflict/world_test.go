@@ -174,6 +174,19 @@ func TestWorldWithTwoWinnersAndNoReadFiles(t *testing.T) {
 	})
 }
 
+// The compaction of the loser's file doesn't tie the loser to the other files of that commit.
+func TestWorldWithACompactionOfTwoPartitions(t *testing.T) {
+	markHundreds := smallStatement{"DELETE", "110s by vectors", func(p *smallPlan) { p.mark(hundreds) }}
+	w := smallWorld{
+		shape:   smallShape{partitioned: true},
+		winners: []smallStatement{compactWithRecord, markHundreds}, depth: 2,
+		losers: []smallStatement{markThirties},
+	}
+	playWorlds(t, w, []smallRules{
+		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 4},
+	})
+}
+
 func TestWorldWithThreeWinners(t *testing.T) {
 	w := smallWorld{winners: coreStatements, depth: 3, losers: commonStatements, levels: []Level{WriteSerializable}}
 	playWorlds(t, w, []smallRules{
