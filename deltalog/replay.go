@@ -23,9 +23,8 @@ import (
 type replay struct {
 	seed uint64
 	last *keyIndex // the last action for each key
-	// For each commit: the lines with valid adds and with valid removes. numAdds is the number of valid adds.
+	// For each commit: the lines with valid adds and with valid removes.
 	adds, removes []lineSet
-	numAdds       int64
 	trust         []colstats.Trust // for each commit: trust in the statistics that it computed itself
 	// shared says for each commit whether its lines belong to an earlier replay, and must be copied before a change.
 	shared []bool
@@ -61,7 +60,7 @@ func (l *Log) newReplay(lowMemory bool) *replay {
 func (r *replay) next(commits []CommitFile) *replay {
 	n := len(commits)
 	next := &replay{
-		seed: r.seed, last: r.last.next(), numAdds: r.numAdds, shared: slices.Repeat([]bool{true}, len(r.adds)),
+		seed: r.seed, last: r.last.next(), shared: slices.Repeat([]bool{true}, len(r.adds)),
 	}
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
@@ -166,15 +165,11 @@ func (l *Log) replay(
 func (r *replay) put(k keyAt) {
 	if old, ok := r.last.replace(keyEntry{k.key, k.at}); ok {
 		r.own(old.commit)
-		if r.adds[old.commit].has(old.line) {
-			r.numAdds--
-		}
 		r.adds[old.commit].remove(old.line)
 		r.removes[old.commit].remove(old.line)
 	}
 	if k.add {
 		r.adds[k.at.commit].add(k.at.line)
-		r.numAdds++
 	} else {
 		r.removes[k.at.commit].add(k.at.line)
 	}
