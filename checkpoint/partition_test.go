@@ -226,7 +226,8 @@ func inTheOldCalendar(t *testing.T, store logstore.Store, groupRows int64, o ...
 	}
 	defer rows.Release()
 	var file bytes.Buffer
-	w, err := pqarrow.NewFileWriter(rows.Schema(), &file, parquet.NewWriterProperties(o...), pqarrow.DefaultWriterProps())
+	properties := parquet.NewWriterProperties(o...)
+	w, err := pqarrow.NewFileWriter(rows.Schema(), &file, properties, pqarrow.DefaultWriterProps())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,8 +52,8 @@ func newCheckout(t *testing.T) (work string) {
 }
 
 func writeTest(t *testing.T, name, claim string) {
-	source := `package rules; import "testing"; func Test` + name + `(t *testing.T) { if !(` + claim + `) { t.Fail() } }`
-	check(t, writeFile("rules/"+name+"_test.go", []byte(source)))
+	const source = `package rules; import "testing"; func Test%s(t *testing.T) { if !(%s) { t.Fail() } }`
+	check(t, writeFile("rules/"+name+"_test.go", fmt.Appendf(nil, source, name, claim)))
 }
 
 func checkSurvivors(t *testing.T, args []string, want ...string) {
