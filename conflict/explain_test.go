@@ -156,3 +156,10 @@ func TestExplainCountsTheMarksOfBothSides(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainSurvivesADamagedSchema(t *testing.T) {
+	txn := readsOnly(t, metadataLine("{"), Read{SQL: "id = 1"})
+	if _, err := checker(t, logOf(t, 2, []string{add("w")}), Options{}).Explain(t.Context(), txn, Newest); err != nil {
+		t.Error(err)
+	}
+}

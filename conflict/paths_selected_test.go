@@ -183,3 +183,22 @@ func TestOnlyASelectionExcusesAMisspelledCompaction(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEngineMarksASelectedFileWhosePathIsNoURI(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, "a b")
+	r.begin(f)
+	txn, _ := selectFrom(r, "DELETE", "id = 1")
+	txn.Actions = marking(f, r.without(f, 1))
+	mustBeClear(t)(Check(t.Context(), txn))
+}
+
+func TestNilFileActionsAreInvalid(t *testing.T) {
+	for _, a := range []action.Action{(*action.Add)(nil), (*action.Remove)(nil)} {
+		txn := readsOnly(t, "")
+		txn.Actions = []action.Action{a}
+		if _, err := Check(t.Context(), txn); !errors.Is(err, ErrTransaction) {
+			t.Errorf("%T: %v", a, err)
+		}
+	}
+}

@@ -317,3 +317,23 @@ func TestRecordsThatContradictTheirCommit(t *testing.T) {
 		}
 	}
 }
+
+func TestACompactionConflictsOverAFileOutsideItsRecord(t *testing.T) {
+	r, f, g, h := compactedTable(t)
+	other := r.file("other", 20)
+	r.commit(infoOf("DELETE"), gone(other))
+	txn := r.compactionTxn(compactionOf(h, f, g), gone(f), gone(g), h, gone(other), r.file("copy", 20))
+	wantConflict(t, r.check(compacting, txn), ConcurrentDeleteRead, FileRemoved, other.Path)
+}
+
+// A Checker validates the flags only after rebasing, which may have merged the removes.
+func TestMovedMarksChangeDataIfAnyRemoveDid(t *testing.T) {
+	r, f, g, h := compactedTable(t)
+	r.commit(compactionOf(h, f, g), still(gone(f), gone(g), h)...)
+	actions := append(marking(f, r.without(f, 0, 1, 5)), still(marking(g, r.without(g, 0))...)...)
+	result := r.check(compacting, r.txn("DELETE", []string{"id > 100"}, actions...))
+	wantClear(t, result)
+	if !first[*action.Add](result.Actions).DataChange {
+		t.Errorf("rows are deleted without a data change: %s", text(result.Actions))
+	}
+}

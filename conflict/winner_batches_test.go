@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -68,5 +69,25 @@ func TestDemandsOnOneColumnAddUp(t *testing.T) {
 				t.Errorf("%+v and %+v give %+v", a, b, got)
 			}
 		}
+	}
+}
+
+// Beside a map, the null count of a column named "value" may belong to the map's values.
+func TestAWideFormServesOnlyItsOwnSchema(t *testing.T) {
+	const fields = `{"type":"struct","fields":[{"name":"value","type":"long"},{"name":"m","type":%s}]}`
+	const mapType = `{"type":"map","keyType":"long","valueType":"long","valueContainsNull":true}`
+	w := mustParseWinner(t, 2, add("w", fmt.Sprintf(`"stats":%q`, `{"numRecords":2,"nullCount":{"value":0}}`)))
+	check := func(typ string) string {
+		txn := readsOnly(t, metadataLine(fmt.Sprintf(fields, typ)), Read{SQL: "value IS NULL"})
+		txn.Actions = []action.Action{newFile("new")}
+		return outcomeOf(Check(t.Context(), txn, w))
+	}
+	want := check(mapType)
+	for i := range maxLayouts {
+		put(&w.parsed.decoded, decodedKey{layoutKey: layoutKey{others: fmt.Sprint(i)}}, &decodedFiles{})
+	}
+	check(`"long"`)
+	if got := check(mapType); got != want || got == "clear" {
+		t.Errorf("got %s, and %s before the wide form", got, want)
 	}
 }

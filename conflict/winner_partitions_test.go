@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -42,5 +43,12 @@ func TestAnErrorOnANewPartitionIsAConflict(t *testing.T) {
 				t.Errorf("%q on %s in mode %s: %s, %v", tt.conditions, tt.value, mode, result.Outcome, err)
 			}
 		}
+	}
+}
+
+func TestADamagedAddEndsTheSearchForPartitions(t *testing.T) {
+	w := mustParseWinner(t, 2, add("damaged", `"tags":7`), add("sound"))
+	if _, err := w.parsed.distinctPartitions([]string{"k"}); err == nil || errors.As(err, new(*PanicError)) {
+		t.Errorf("got %v, want an error about the add", err)
 	}
 }

@@ -317,7 +317,10 @@ var unorderedConditions = slices.Concat(compared("$a %s $b"), compared("$a %s $1
 func TestCollatedStrings(t *testing.T) {
 	collated := sampleOf("string collate UTF8_LCASE", "A", "B", "a")
 	plain := tableOf(t, sampleOf("string"), sampleOf("string"))
-	conditions := slices.Concat(unorderedConditions, []string{"$a LIKE $1", "$a LIKE 'b%'", "startswith($a, $2)"})
+	conditions := slices.Concat(unorderedConditions, []string{
+		"$a LIKE $1", "$a LIKE 'b%'", "startswith($a, $2)",
+		"$a = $1 AND $a = 'b'", "$a >= $2 AND $a <= $1", "$a IN ($1, 'c') AND $a IN ('b', 'd')",
+	})
 	inWorld(t, []sample{collated, collated.as(inPartition)}, func(w *world) {
 		for _, operand := range []string{"a", "CASE WHEN a IS NULL THEN a WHEN b IS NULL THEN 'A' ELSE 'B' END"} {
 			written := strings.NewReplacer("$a", operand, "$b", "b", "$1", "'B'", "$2", "'a'")
