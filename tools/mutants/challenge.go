@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log"
 	"slices"
 
@@ -12,6 +13,9 @@ import (
 
 // advance tries the survivors on the tests that haven't met them yet.
 func (s *study) advance(ctx context.Context) error {
+	if err := s.checkOnly(); err != nil {
+		return err
+	}
 	if err := copyCheckout(s.path("checkout")); err != nil {
 		return err
 	}
@@ -22,6 +26,9 @@ func (s *study) advance(ctx context.Context) error {
 			return err
 		}
 		tests = append(tests, more...)
+	}
+	if s.named != nil && len(tests) == 0 {
+		return fmt.Errorf("-run %s matches no test", s.named)
 	}
 	untraced := slices.DeleteFunc(slices.Clone(tests), func(t *test) bool { return t.Baseline.Outcome != "" })
 	log.Printf("running %d tests without mutants", len(untraced))

@@ -8,15 +8,16 @@
 //	mutants deltalog 'conflict/rebase*'   packages and files
 //
 // A mutant changes one condition: it negates it, makes it false, ignores an operand of && or ||, or moves the boundary
-// of a comparison. Checks for errors are left alone, and so are arithmetic and assembly.
+// of a comparison. It leaves alone checks for errors, arithmetic, assembly, and code outside declared functions.
 //
 //  1. An overlay turns the mutants into switches, so each test program is built once.
 //  2. Each test runs without mutants, with the cases that go test ./... gives it. The switches record which mutants
 //     would change a value. The others can't affect that test.
 //  3. The tests run cheapest first, with groups of those mutants on. A group that fails is divided.
 //
-// Mutants in a group can hide each other, so confirm a survivor with -group 1. A second run with the same -work tries
-// the survivors on new tests, and on those that -run names. To watch mutant 17 in a test:
+// Mutants in a group can hide each other, so confirm a survivor with -group 1. A second run with the same -work
+// continues the study. It repeats the tests of packages whose test code has changed. With -run, it repeats just the
+// named tests, which is quicker, and is needed after a change of test data. To watch mutant 17 in a test:
 //
 //	MUTANTS=17 go test -vet=off -overlay WORK/overlay.json -run TestName ./conflict
 //
@@ -35,6 +36,8 @@ import (
 	"os/signal"
 	"regexp"
 	"runtime"
+	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -76,12 +79,12 @@ func parseFlags(args []string) (o options, _ error) {
 	flags.StringVar(&o.seed, "seed", "1", "random seed")
 	flags.IntVar(&o.count, "count", 0, "number of mutants to draw (default: all)")
 	flags.StringVar(&o.packages, "tests", "", "`packages` whose tests run (default: those with mutants)")
-	flags.Func("run", "run only the tests whose package:name matches a `regexp`, and forget what they spared",
+	flags.Func("run", "run only the tests whose package:name matches a `regexp`, even if they have run before",
 		func(pattern string) (err error) {
 			o.named, err = regexp.Compile(pattern)
 			return err
 		})
-	flags.StringVar(&o.only, "only", "", "try only these `mutants`: numbers, or beginnings of file names")
+	flags.StringVar(&o.only, "only", "", "try only these `mutants`: numbers or beginnings of paths, with spaces")
 	flags.IntVar(&o.group, "group", 64, "most mutants that are on at once")
 	flags.Float64Var(&o.longest, "longest", longestTest, "leave out tests that need more processor `seconds`")
 	flags.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "tests that run at once")
@@ -92,6 +95,9 @@ func parseFlags(args []string) (o options, _ error) {
 		return o, errors.New("-count, -group, -workers and -longest must be positive")
 	}
 	o.targets = flags.Args()
+	if slices.ContainsFunc(o.targets, func(target string) bool { return strings.HasPrefix(target, "-") }) {
+		return o, errors.New("put the flags before the packages and files")
+	}
 	return o, nil
 }
 
@@ -105,12 +111,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	if len(s.Mutants) == 0 {
+		_ = os.Remove(s.work) // the folder is empty, if it exists
 		fmt.Fprintln(out, "found no condition to mutate: name a package, or an earlier commit with -base")
 		return nil
 	}
 	log.Printf("%d mutants; to continue later, use -work %s", len(s.Mutants), s.work)
 	err = s.advance(ctx)
-	if err := errors.Join(err, s.save()); err != nil {
+	if err := errors.Join(err, s.close()); err != nil {
 		return err
 	}
 	return s.report(out)

@@ -61,7 +61,8 @@ func checkSurvivors(t *testing.T, args []string, want ...string) {
 	var out strings.Builder
 	check(t, run(t.Context(), args, &out))
 	var got []string
-	for line := range strings.Lines(out.String()) {
+	_, afterHeader, _ := strings.Cut(out.String(), "\n")
+	for line := range strings.Lines(afterHeader) {
 		const expressionField = 3
 		if fields := strings.Split(strings.TrimSpace(line), "\t"); len(fields) > expressionField {
 			got = append(got, strings.Join(fields[expressionField:], "; "))
@@ -73,13 +74,14 @@ func checkSurvivors(t *testing.T, args []string, want ...string) {
 }
 
 func TestStudyFollowsTheTests(t *testing.T) {
-	args := []string{"-work", newCheckout(t), "rules"}
+	work := newCheckout(t)
+	args := []string{"-work", work, "rules"}
 	writeTest(t, "Low", "Within(1, 1, 3) && !Within(0, 1, 3) && Within(3, 1, 3) == Within(3, 2, 3)")
 	writeTest(t, "Digits", "Digits(42) == 2") // its mutant loops forever
 	writeTest(t, "Broken", "Within(2, 1, 3) && false")
 	survivors := []string{
 		"x <= hi; <; differs in 1 tests, passed 1",
-		"x <= hi; true; never differs",
+		"x <= hi; true; no test has an input for which it differs",
 		"x == 0; false; not reached",
 		"x == 0; negated; not reached",
 	}
@@ -88,12 +90,24 @@ func TestStudyFollowsTheTests(t *testing.T) {
 	writeTest(t, "Rest", "Within(3, 1, 3) && !Within(4, 1, 3) && Sign(0, nil) == 0")
 	checkSurvivors(t, args)
 
+	writeTest(t, "Rest", "Within(3, 1, 3) && !Within(4, 1, 3)")
+	checkSurvivors(t, args, survivors[2:]...)
+
 	check(t, os.Remove("rules/Rest_test.go"))
 	checkSurvivors(t, args, survivors...)
 
+	checkRefusal(t, work, "-only 4,5", "names no mutant")
+	checkRefusal(t, work, "-run Typo", "matches no test")
+	checkRefusal(t, work, "-count 1 rules", "has the draw")
 	check(t, writeFile("rules/rules.go", []byte(rules+"\n")))
-	if err := run(t.Context(), args, os.Stdout); err == nil || !strings.Contains(err.Error(), "has changed") {
-		t.Errorf("a study of other code goes on: %v", err)
+	checkRefusal(t, work, "rules", "has changed")
+}
+
+func checkRefusal(t *testing.T, work, args, want string) {
+	t.Helper()
+	err := run(t.Context(), append([]string{"-work", work}, strings.Fields(args)...), os.Stdout)
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("%s: got %v, want %q", args, err, want)
 	}
 }
 
@@ -112,19 +126,13 @@ func TestOnlyChangedLinesAreMutatedByDefault(t *testing.T) {
 
 func TestBadArgumentsAreRefused(t *testing.T) {
 	work := newCheckout(t)
-	for args, want := range map[string]string{
-		"missing":         "names no code",
-		"-base missing":   "bad revision",
-		"-group 0":        "must be positive",
-		"-work . rules":   "isn't empty",
-		"deciding/nested": "update tools/mutants/deciding.txt",
-	} {
-		t.Setenv("LC_ALL", "C") // for the message of Git
-		err := run(t.Context(), append([]string{"-work", work}, strings.Fields(args)...), os.Stdout)
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", args, err, want)
-		}
-	}
+	t.Setenv("LC_ALL", "C") // for the message of Git
+	checkRefusal(t, work, "missing", "names no code")
+	checkRefusal(t, work, "-base missing", "bad revision")
+	checkRefusal(t, work, "-group 0", "must be positive")
+	checkRefusal(t, work, "rules -count 3", "put the flags before")
+	checkRefusal(t, work, "-work . rules", "isn't empty")
+	checkRefusal(t, work, "deciding/nested", "update tools/mutants/deciding.txt")
 }
 
 func TestSeedsDrawFromTheDecidingCode(t *testing.T) {

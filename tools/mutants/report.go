@@ -15,7 +15,9 @@ import (
 func (s *study) report(out io.Writer) error {
 	kills := map[string]int{}
 	killed := 0
-	mutants := []byte("id\tsite\tfunction\texpression\tbecomes\tfate\n")
+	const header = "id\tsite\tfunction\texpression\tbecomes\tfate\n"
+	mutants := []byte(header)
+	fmt.Fprint(out, header)
 	for _, m := range slices.SortedStableFunc(slices.Values(s.Mutants), bySite) {
 		line := fmt.Sprintf("%d\t%s:%d\t%s\t%s\t%s\t%s\n",
 			m.ID, m.File, m.Line, m.Function, m.Text, m.Change.Becomes, s.fate(m))
@@ -62,7 +64,7 @@ func (s *study) fate(m *mutant) string {
 	case reached == 0:
 		return "not reached"
 	case differed == 0:
-		return "never differs"
+		return "no test has an input for which it differs"
 	}
 	return fmt.Sprintf("differs in %d tests, passed %d", differed, spared)
 }

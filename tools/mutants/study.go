@@ -20,6 +20,7 @@ import (
 
 // A study is one draw, with all that is known about it. It is saved in its folder, so that a later run can continue it.
 type study struct {
+	Draw     string // the arguments that chose the mutants
 	Possible int
 	Mutants  []*mutant         // by ID
 	Tests    map[string]*test  // by package:name
@@ -46,12 +47,19 @@ func openStudy(o options) (*study, error) {
 	if err := json.Unmarshal(saved, s); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.path("study.json"), err)
 	}
+	if (len(o.targets) > 0 || o.count > 0) && s.Draw != o.drawArguments() {
+		return nil, fmt.Errorf("%s has the draw %q: use another -work", s.work, s.Draw)
+	}
 	for file, before := range s.Hashes {
 		if now, err := hashOf(file); err != nil || now != before {
 			return nil, fmt.Errorf("%s has changed since the draw in %s: use another -work", file, s.work)
 		}
 	}
 	return s, nil
+}
+
+func (o options) drawArguments() string {
+	return fmt.Sprintf("-seed %s -count %d %s", o.seed, o.count, strings.Join(o.targets, " "))
 }
 
 func (s *study) chooseFolder() (err error) {
@@ -89,6 +97,7 @@ func (s *study) draw() error {
 	if err != nil || len(s.Mutants) == 0 {
 		return err
 	}
+	s.Draw = s.drawArguments()
 	s.Possible = len(s.Mutants)
 	if s.count > 0 {
 		s.Mutants = s.Mutants[:min(s.count, s.Possible)]
@@ -110,19 +119,35 @@ func hashOf(file string) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(data)), err
 }
 
-func (s *study) save() error {
+// close saves the study, and deletes the large files that each run makes again.
+func (s *study) close() error {
 	data, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	return writeFile(s.path("study.json"), data)
+	return errors.Join(
+		writeFile(s.path("study.json"), data),
+		os.RemoveAll(s.path("checkout")),
+		os.RemoveAll(s.path("bin")))
 }
 
 // isWanted reports whether -only includes a mutant.
 func (s *study) isWanted(m *mutant) bool {
-	return s.only == "" || slices.ContainsFunc(strings.Fields(s.only), func(word string) bool {
-		return word == strconv.Itoa(m.ID) || strings.HasPrefix(m.File, word)
-	})
+	return s.only == "" || slices.ContainsFunc(strings.Fields(s.only), m.isNamedBy)
+}
+
+func (m *mutant) isNamedBy(word string) bool {
+	return word == strconv.Itoa(m.ID) || strings.HasPrefix(m.File, word)
+}
+
+// checkOnly keeps a typo from looking like a run without survivors.
+func (s *study) checkOnly() error {
+	for word := range strings.FieldsSeq(s.only) {
+		if !slices.ContainsFunc(s.Mutants, func(m *mutant) bool { return m.isNamedBy(word) }) {
+			return fmt.Errorf("-only %s names no mutant: separate numbers or beginnings of paths by spaces", word)
+		}
+	}
+	return nil
 }
 
 // living returns those of some mutants that no test has killed.

@@ -19,6 +19,7 @@ import (
 // A test is a top-level test, an example, or the seeds of a fuzz target.
 type test struct {
 	Package, Name string
+	Program       string      // the hash of the test program
 	Short         bool        // go test ./... runs it as with -short
 	Baseline      result      // without mutants
 	Spared        map[int]int // for each mutant with which it has passed, the size of the group
@@ -46,12 +47,13 @@ func (s *study) testedPackages() (packages []string) {
 	return slices.Compact(packages)
 }
 
-// testsOf returns the tests of a package that this run uses. A test that has been deleted loses its kills.
+// testsOf returns the tests of a package that this run uses. A test that may have changed loses its kills.
 func (s *study) testsOf(ctx context.Context, pkg string) (tests []*test, _ error) {
 	names, err := s.build(ctx, pkg)
 	if err != nil {
 		return nil, err
 	}
+	program, _ := hashOf(s.program(pkg)) // it is missing only if there is no test
 	short, err := isShortByDefault(pkg)
 	if err != nil {
 		return nil, err
@@ -63,12 +65,13 @@ func (s *study) testsOf(ctx context.Context, pkg string) (tests []*test, _ error
 		}
 	}
 	for _, name := range names {
-		t := &test{Package: pkg, Name: name, Short: short, Spared: map[int]int{}}
+		t := &test{Package: pkg, Name: name, Program: program, Short: short, Spared: map[int]int{}}
 		key := t.String()
 		if s.named != nil && !s.named.MatchString(key) {
 			continue
 		}
-		if s.named != nil || s.Tests[key] == nil {
+		if known := s.Tests[key]; known == nil || known.Program != program || s.named != nil {
+			s.revive(t)
 			s.Tests[key] = t
 		}
 		tests = append(tests, s.Tests[key])

@@ -97,13 +97,13 @@ func choose(id int32, original, mutated bool) bool {
 }
 
 // True returns b, or true if the mutant is on.
-func True(id int32, b bool) bool { return choose(id, b, true) }
+func True[B ~bool](id int32, b B) B { return B(choose(id, bool(b), true)) }
 
 // False returns b, or false if the mutant is on.
-func False(id int32, b bool) bool { return choose(id, b, false) }
+func False[B ~bool](id int32, b B) B { return B(choose(id, bool(b), false)) }
 
 // Not returns b, or !b if the mutant is on.
-func Not(id int32, b bool) bool { return choose(id, b, !b) }
+func Not[B ~bool](id int32, b B) B { return B(choose(id, bool(b), !bool(b))) }
 
 // Less returns a < b, or a <= b if the mutant is on.
 func Less[T cmp.Ordered](id int32, a, b T) bool { return choose(id, a < b, a <= b) }
