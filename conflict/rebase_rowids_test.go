@@ -128,3 +128,28 @@ func TestATagReplacesTagsThatAreNoObject(t *testing.T) {
 		}
 	}
 }
+
+func TestRowIDsNeedOnlyTheWinnersMark(t *testing.T) {
+	for name, added := range map[string]string{
+		"an add without ids": add("w", stats(5)),
+		"a damaged add":      add("w", `"baseRowId":"x"`),
+	} {
+		txn := trackingRace(19, infoLine("isBlindAppend=true"), add("n", stats(1))).transaction(t)
+		result, err := Check(t.Context(), txn, mustParseWinner(t, 2, mark(29), added))
+		if !strings.Contains(string(result.Commit()), idsFrom(30, 3)) {
+			t.Errorf("%s: %s, %v", name, result.Commit(), err)
+		}
+	}
+}
+
+func TestATableWithoutRowTrackingIgnoresTheWinnersIDs(t *testing.T) {
+	for name, winner := range map[string][]string{
+		"a damaged mark": {domain(rowTrackingDomain, "{")},
+		"a backfill":     {infoLine(backfillOperation), add("f", noDataChange, idsFrom(0, 2))},
+	} {
+		result, err := checkRace(t, race{loser: []string{remove("f")}, winners: [][]string{winner}}, Off)
+		if !strings.Contains(text(result.Actions), remove("f")) {
+			t.Errorf("%s: %s, %v", name, text(result.Actions), err)
+		}
+	}
+}

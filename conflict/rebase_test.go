@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 func TestTimestampAfterAWinnerThatEnablesThem(t *testing.T) {
@@ -34,6 +35,21 @@ func TestTimestampAfterAWinnerThatEnablesThem(t *testing.T) {
 	})
 }
 
+// The caller can't mend what another writer has committed.
+func TestATimestampFromTheLogIsFollowedInAnyUnit(t *testing.T) {
+	const micros int64 = 1e15
+	r := race{protocol: timestamps, table: table(propInCommitTimestamps + "=true"), loser: []string{add("n")}}
+	txn := r.transaction(t)
+	txn.ReadTimestamp = ptr(micros)
+	// As ReadFrom does.
+	txn.head = &deltalog.Head{Version: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata}
+	txn.filledTimestamp = filledWith(txn.ReadTimestamp)
+	result, err := Check(t.Context(), txn)
+	if !strings.Contains(string(result.Commit()), fmt.Sprintf(`"inCommitTimestamp":%d`, micros+1)) {
+		t.Errorf("%s, %v", result.Commit(), err)
+	}
+}
+
 func TestATableThatIsCreatedWithTimestampsRecordsNoEnablement(t *testing.T) {
 	metadata := table(propInCommitTimestamps + "=true")
 	result, err := Check(t.Context(), &Transaction{ReadVersion: -1, Actions: parse(t, timestamps, metadata)})
@@ -55,9 +71,10 @@ func TestOnlyTheVersionsOfTypeChangesMove(t *testing.T) {
 }
 
 func TestAReplacementRemovesOnlyTheWinnersClustering(t *testing.T) {
+	clustering := domain(clusteringDomain, "{}")
 	r := race{
 		loser:   []string{infoLine("REPLACE TABLE"), table()},
-		winners: [][]string{{domain("other", "{}"), domain(clusteringDomain, "{}")}},
+		winners: [][]string{{domain("other", "{}"), clustering, clustering}},
 	}
 	result, err := checkRace(t, r, Off)
 	domains := actionsOfType[*action.DomainMetadata](result.Actions)

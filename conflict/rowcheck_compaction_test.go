@@ -86,6 +86,9 @@ func TestMarksThatDoNotMove(t *testing.T) {
 			short.Stats = strings.Replace(h.Stats, `"numRecords":18`, `"numRecords":17`, 1)
 			r.commit(compactionOf(h, f, g), still(gone(f), gone(g), &short)...)
 		}, says: "17 rows by its statistics, its sources 18"},
+		{name: "a record of no rows that no statistics confirm", commit: func(r *rowTable, f, g, h *action.Add) {
+			r.commit(compactionOf(h, newFile(g.Path)), still(gone(g), newFile(h.Path))...)
+		}, loser: func(r *rowTable, f, g *action.Add) []action.Action { return []action.Action{gone(g)} }},
 		{name: "a commit that also changes data", commit: func(r *rowTable, f, g, h *action.Add) {
 			r.commit(compactionOf(h, f, g), append(still(gone(f), gone(g)), h)...)
 		}},
@@ -294,6 +297,28 @@ func TestPartialCompaction(t *testing.T) {
 	}
 }
 
+func TestLeavingOutAGroupExcusesOnlyClearRemovesOfItsSources(t *testing.T) {
+	for name, removed := range map[string][]string{
+		"a source twice":     {"g", "f", "f"},
+		"the compacted file": {"g", "h"},
+	} {
+		r, f, g, h := compactedTable(t)
+		var removes []action.Action
+		for _, path := range removed {
+			removes = append(removes, gone(newFile(path)))
+		}
+		r.commit(infoOf("DELETE"), removes...)
+		a, b := r.file("a", 100), r.file("b", 100)
+		info := infoOf("OPTIMIZE")
+		RecordCompaction(info, []CompactedFile{compacted(h, f, g), compacted(b, a)})
+		txn := r.compactionTxn(info, gone(f), gone(g), h, gone(a), b)
+		c := newCommitter(t, r.store, CommitOptions{Options: Options{Mode: Stats}, PartialCompaction: true})
+		if _, err := c.Commit(t.Context(), txn); !errors.Is(err, ErrConflict) {
+			t.Errorf("the winner removes %s: %v", name, err)
+		}
+	}
+}
+
 func TestRecordsThatContradictTheirCommit(t *testing.T) {
 	r, f, g, h := compactedTable(t)
 	whole := *f
@@ -336,4 +361,16 @@ func TestMovedMarksChangeDataIfAnyRemoveDid(t *testing.T) {
 	if !first[*action.Add](result.Actions).DataChange {
 		t.Errorf("rows are deleted without a data change: %s", text(result.Actions))
 	}
+}
+
+func TestMarksMoveUnlessTheLoserBothReadsAllAndChangesMetadata(t *testing.T) {
+	r, f, g, h := compactedTable(t)
+	r.commit(compactionOf(h, f, g), still(gone(f), gone(g), h)...)
+	txn := r.txn("DELETE", []string{"id = 5"}, marking(f, r.without(f, 0, 1, 5))...)
+	txn.ReadWholeTable = true
+	wantClear(t, r.check(compacting, txn))
+
+	txn.ReadWholeTable = false
+	txn.Actions = append(txn.Actions, txn.Metadata)
+	wantClear(t, r.check(compacting, txn))
 }

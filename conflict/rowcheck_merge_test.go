@@ -2,11 +2,13 @@ package conflict
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // ten returns a file whose row i has id i.
@@ -209,4 +211,26 @@ func TestRowLevelElsewhere(t *testing.T) {
 			t.Error("no word about the vector")
 		}
 	})
+}
+
+func TestSharedFilesAreTheFirstThatBothSidesRemove(t *testing.T) {
+	r := newRowTable(t)
+	theirs := []action.Action{gone(newFile("read"))}
+	var mine []action.Action
+	for i := range maxReached + 1 {
+		f := ten(r, fmt.Sprint("f", i))
+		theirs = append(theirs, gone(f))
+		mine = append(mine, marking(f, r.without(f, 5))...)
+	}
+	r.commit(infoOf("DELETE"), theirs...)
+	txn := r.txn("DELETE", []string{"id = 5"}, mine...)
+	txn.ReadFiles = append(txn.ReadFiles, ReadFile{Path: "read"})
+	e, err := checker(t, deltalog.Open(r.store, deltalog.Options{}), Options{}).Explain(t.Context(), txn, Newest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shared := e.Winners[0].Shared
+	if len(shared) != maxReached || shared[0].Path != "f0" || shared[0].Obstacle != errWinnerRemoved {
+		t.Errorf("the shared files are %+v", shared)
+	}
 }

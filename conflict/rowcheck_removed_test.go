@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -35,6 +36,13 @@ func TestRemovedRows(t *testing.T) {
 		{name: "rows gone before did not disappear",
 			winner: func(r *rowTable, f *action.Add) []action.Action { return []action.Action{gone(r.without(f, 9))} },
 			reads:  []string{"id > 8"}},
+		{name: "FindRow alone decides, among the live rows",
+			winner: func(r *rowTable, f *action.Add) []action.Action { return []action.Action{gone(r.without(f, 9))} },
+			reads:  []string{"id = 50"}, change: func(t *Transaction) {
+				t.FindRow = func(_ context.Context, _ *action.Add, wanted func(int64) bool) (int64, bool, error) {
+					return 9, wanted(9), nil
+				}
+			}},
 		{name: "a file that is removed with two vectors", winner: func(r *rowTable, f *action.Add) []action.Action {
 			return []action.Action{gone(r.without(f, 5)), gone(f)}
 		}, reads: []string{"id = 5"}, kind: ConcurrentDeleteRead, reason: FileRemoved, says: errAmbiguous.Error()},

@@ -69,3 +69,27 @@ func followUnseen(t *testing.T, steps []unseenStep, lookups int) {
 		}
 	}
 }
+
+func TestAFileIsSeenOnceAllItsRowsHaveBeenCompared(t *testing.T) {
+	r := newRowTable(t)
+	f := ten(r, "f")
+	txn := r.txn("WRITE", []string{"id = 50"}, newFile("new"))
+	txn.ReadFiles = []ReadFile{{Path: f.Path}}
+	c, err := NewChecker(logOf(t, 2), Options{Mode: Exact, RemovedRows: true, DataFiles: r.store})
+	if err != nil {
+		t.Fatal(err)
+	}
+	loser, err := c.newCandidate(txn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := dataFileOf(f.Path)
+	loser.unseen = &unseenFiles{except: map[dataFile]bool{file: true}}
+	restoring := mustParseWinner(t, 2, text(marking(r.without(f, 1), f)))
+	if err := c.against(t.Context(), loser, restoring.parsed); err != nil {
+		t.Fatal(err)
+	}
+	if loser.unseen.has(file) {
+		t.Error("the file is still unseen")
+	}
+}
