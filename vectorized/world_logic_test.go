@@ -305,6 +305,27 @@ func TestTypesWithoutOrder(t *testing.T) {
 	})
 }
 
+// A column without an order may have any value. A variant that isn't NULL may still become NULL in a cast.
+func TestColumnsWithoutOrderKeepFiles(t *testing.T) {
+	for _, tt := range []struct{ typ, condition string }{
+		{"interval day", "a = INTERVAL 1 DAY"},
+		{"variant", "CAST(a AS STRING) IS NULL"},
+		{"variant", "CAST(a AS INT) = 1"},
+	} {
+		t.Run(tt.condition, func(t *testing.T) {
+			w := newWorld(t, sampleOf(tt.typ).as(unbounded))
+			p := w.compile(w.parse(tt.condition))
+			result, err := p.Eval(w.batch(p, w.files), &w.scratch)
+			w.must(err)
+			for i, state := range w.columns[0].states {
+				if got := result.Verdict(i); got != Some && !state.allNull {
+					t.Errorf("file %d is %v", i, got)
+				}
+			}
+		})
+	}
+}
+
 // unorderedConditions have two operands that vary, and two constants.
 var unorderedConditions = slices.Concat(compared("$a %s $b"), compared("$a %s $1"), compared("$a %s $a"), []string{
 	"$a IN ($1, $2)", "$a IN ($1, NULL)", "$a IN ($b, $1)", "$a IN ($b, NULL)", "$1 IN ($a, $b)", "$a IS NULL",

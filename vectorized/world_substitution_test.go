@@ -32,9 +32,32 @@ func TestSubstitutionsWithEqualResults(t *testing.T) {
 	})
 }
 
+// Binding already replaces a column that equals a constant. A range with one value is left to the planner.
+func TestSubstitutionsInLongORs(t *testing.T) {
+	s := threeIntegers.as(inPartition)
+	inWorld(t, []sample{s, s}, func(w *world) {
+		for _, shape := range []string{"a = $i AND b = $i", "a <= $i AND b % 2 = $i", "a + b = $i AND b <> $i"} {
+			or := predicate.AnyOf(w.alternatives(shape, forKeys)...)
+			w.check(predicate.AllOf(w.parse("a > 0 AND a < 2"), or))
+		}
+	})
+}
+
+func TestSubstitutionsBesideOpaqueExpressions(t *testing.T) {
+	inWorld(t, []sample{twoIntegers, twoIntegers}, func(w *world) {
+		w.checkJunctions("a > 0 AND a < 2", "a = b", "rand() < 0.5", "array(a, 1)[b] = a", "a = array(1, 0)[b]",
+			"CAST(array(a, 1)[b] AS DOUBLE) > a", "sin(a) < b")
+	})
+}
+
 func TestSubstitutionsKeepTheZoneOfTheirRead(t *testing.T) {
 	days := sampleOf("date", "2024-01-01", "2024-01-02")
 	instants := sampleOf("timestamp", "2024-01-01 05:00:00", "2024-01-01 23:00:00", "2024-01-02 05:00:00")
+	inWorld(t, []sample{sampleOf("integer", "5", "19"), instants}, func(w *world) {
+		for _, e := range w.fill("a = hour(b) AND a >= ?") {
+			w.checkInZones([]predicate.Expr{e})
+		}
+	})
 	inWorld(t, []sample{days, instants}, func(w *world) {
 		for _, e := range w.fill("a = CAST(b AS DATE) AND a >= ?") {
 			w.checkInZones([]predicate.Expr{e})
