@@ -119,3 +119,9 @@ func TestAWriterThatKeepsRowIDsMustKnowOfRowTracking(t *testing.T) {
 		}
 	}
 }
+
+func TestNilAndEmptyPartitionColumnsAreAlike(t *testing.T) {
+	if diffs := tableDifferences(&action.Metadata{}, &action.Metadata{PartitionColumns: []string{}}); len(diffs) > 0 {
+		t.Errorf("the differences are %v", diffs)
+	}
+}

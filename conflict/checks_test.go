@@ -240,3 +240,76 @@ func TestUnreadablePathsAreRefused(t *testing.T) {
 		t.Log(err)
 	}
 }
+
+func TestACreationLosesToAnIncompleteOne(t *testing.T) {
+	for line, want := range map[string]Reason{basicProtocol: TableCreated, table(): MetadataChangeBoth} {
+		txn := &Transaction{ReadVersion: -1, Actions: parse(t, basicProtocol, table())}
+		if got := outcomeOf(Check(t.Context(), txn, mustParseWinner(t, 0, line))); got != string(want) {
+			t.Errorf("%s: %s, want %s", line, got, want)
+		}
+	}
+}
+
+func TestACreationLooksNothingUp(t *testing.T) {
+	for line, want := range map[string]error{
+		`{"txn":{"appId":"a","version":1}}`: nil,
+		add(escaped, noDataChange):          ErrTransaction,
+	} {
+		txn := &Transaction{ReadVersion: -1, CommitInfo: infoOf("CLONE")}
+		txn.Actions = parse(t, basicProtocol, table(), line)
+		c := newCommitter(t, &storetest.Mem{}, CommitOptions{Clock: &noWait{}})
+		if _, err := c.Commit(t.Context(), txn); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", line, err, want)
+		}
+	}
+}
+
+func TestReadsAreValidatedOnceTheTableExists(t *testing.T) {
+	reads := []Read{{SQL: "missing = 1"}}
+	creation := &Transaction{ReadVersion: -1, Reads: reads, Actions: parse(t, basicProtocol, table())}
+	mustBeClear(t)(Check(t.Context(), creation))
+	txn := readsOnly(t, "", reads...)
+	txn.ReadVersion = 0
+	if _, err := Check(t.Context(), txn); err == nil {
+		t.Error("a read of a missing column is accepted")
+	}
+}
+
+func TestAnApplicationOrADomainIsEnoughToCheck(t *testing.T) {
+	winner := mustParseWinner(t, 2, `{"txn":{"appId":"a","version":1}}`, domain("d", ""))
+	for want, reads := range map[Reason]func(*Transaction){
+		ApplicationAdvanced: func(txn *Transaction) { txn.ReadAppIDs = []string{"a"} },
+		DomainChanged:       func(txn *Transaction) { txn.ReadDomains = []string{"d"} },
+	} {
+		txn := race{reads: reads}.transaction(t)
+		if got := outcomeOf(Check(t.Context(), txn, winner)); got != string(want) {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestNoAddedFileCountsForABackfill(t *testing.T) {
+	for _, operation := range []string{backfillOperation, unbackfillOperation} {
+		r := race{loser: []string{infoLine(operation), add("f", noDataChange)}, winners: [][]string{{add("w")}}}
+		r.loser = append(r.loser, `{"txn":{"appId":"a","version":1}}`) // rules out SnapshotIsolation
+		r.reads = func(txn *Transaction) { txn.ReadWholeTable = true }
+		if got := outcomeOf(checkRace(t, r, Stats)); got != "clear" {
+			t.Errorf("%s: %s", operation, got)
+		}
+	}
+}
+
+func TestWithoutPredicatesOnlyThePartitionsOfFilesCount(t *testing.T) {
+	winner := mustParseWinner(t, 2, addTo(`{"k":"a"}`))
+	txn := keyedBy(t, "string")
+	txn.Actions = parse(t, domain("d", ""))
+	txn.Protocol = first[*action.Protocol](parse(t, listing("", "domainMetadata")))
+	txn.CommitInfo = first[*action.CommitInfo](parse(t, infoLine("isBlindAppend=false")))
+	mustBeClear(t)(Check(t.Context(), txn, winner))
+
+	txn.ReadFiles = []ReadFile{{Path: "f"}}
+	result, err := Check(t.Context(), txn, winner)
+	if result.Conflict == nil || result.Conflict.Read != -1 {
+		t.Errorf("%v, %v; want a conflict that names no read", result.Conflict, err)
+	}
+}

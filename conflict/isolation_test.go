@@ -49,3 +49,10 @@ func TestIsolation(t *testing.T) {
 		})
 	}
 }
+
+func TestWithoutReadsTheActionsDecideTheLevel(t *testing.T) {
+	txn := race{loser: []string{mark(4)}}.transaction(t)
+	if got := isolationOf(txn, Stats); got.Level != SnapshotIsolation {
+		t.Errorf("the level is %s", got)
+	}
+}

@@ -212,3 +212,55 @@ func TestSpellings(t *testing.T) {
 		t.Error("spellings of one data file are mixed up with files of the log")
 	}
 }
+
+func TestACheckerRespellsAsFarAsTheLogAllows(t *testing.T) {
+	const vector = `"deletionVector":{"storageType":"p","pathOrInlineDv":"file:/v","sizeInBytes":1,"cardinality":1}`
+	for _, tt := range []struct {
+		name    string
+		commits map[int64]string
+		want    string
+	}{
+		{"the table lacks the file", map[int64]string{1: add("f"), 2: add("g")}, escaped},
+		{"the log has a gap", map[int64]string{2: add(plain)}, escaped},
+		{"the file is live with two vectors", map[int64]string{1: add(plain), 2: add(plain, vector)}, plain},
+	} {
+		r := newRowTable(t)
+		tt.commits[0] = vectorProtocol + "\n" + table()
+		for version, lines := range tt.commits {
+			if err := r.store.PutIfAbsent(t.Context(), deltalog.CommitName(version), []byte(lines+"\n")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		txn := race{loser: []string{remove(escaped)}}.transaction(t)
+		txn.ReadVersion = 2
+		if got := first[*action.Remove](r.check(Options{}, txn).Actions).Path; got != tt.want {
+			t.Errorf("%s: it removes %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+// The log lacks the read version, so only the first compaction shows that the second one doubles the rows.
+func TestAnInferredFileKeepsItsSpelling(t *testing.T) {
+	compact := func(source, target string) []string {
+		return []string{infoLine("OPTIMIZE"), remove(source, noDataChange), add(target, noDataChange)}
+	}
+	for source, want := range map[string]Outcome{plain: Clear, escaped: Conflicting} {
+		c := checker(t, logOf(t, 2, compact("f", plain), compact(source, "h")), Options{Mode: Stats, Rearranged: true})
+		result, err := c.Check(t.Context(), readsOnly(t, "", Read{SQL: "id = 5"}), Newest)
+		if result.Outcome != want {
+			t.Errorf("%s: %s, want %s", source, outcomeOf(result, err), want)
+		}
+	}
+}
+
+func TestACompactionOfKnownAndUnknownFilesTakesEffect(t *testing.T) {
+	r := newRowTable(t)
+	known, unknown := r.file(plain, 1), r.file("p=ä/g", 2)
+	r.begin(known, unknown)
+	r.commit(infoOf("OPTIMIZE"), still(gone(known), gone(unknown), r.file("h", 1, 2))...)
+	txn := r.txn("WRITE", []string{"id = 1"}, newFile("new"))
+	txn.ReadFiles = []ReadFile{{Path: plain}}
+	if result := r.check(Options{Mode: Stats, Rearranged: true}, txn); result.Outcome != Clear {
+		t.Error(result.Conflict)
+	}
+}

@@ -165,6 +165,10 @@ func TestOnlyASelectionExcusesAMisspelledCompaction(t *testing.T) {
 		want   Outcome
 	}{
 		{"a selection", func(*Transaction) {}, Clear},
+		{"a selection of another package", func(txn *Transaction) {
+			txn.selected = nil
+			txn.confirm(nil)
+		}, Clear},
 		{"no selection", func(txn *Transaction) { txn.selected = nil }, Conflicting},
 		{"a selection of an earlier version", func(txn *Transaction) { txn.ReadVersion++ }, Conflicting},
 		{"the whole table was read, too", func(txn *Transaction) { txn.ReadWholeTable = true }, Conflicting},
@@ -190,6 +194,13 @@ func TestAnEngineMarksASelectedFileWhosePathIsNoURI(t *testing.T) {
 	r.begin(f)
 	txn, _ := selectFrom(r, "DELETE", "id = 1")
 	txn.Actions = marking(f, r.without(f, 1))
+	mustBeClear(t)(Check(t.Context(), txn))
+
+	txn.Actions = append(txn.Actions, r.file(escaped, 11))
+	mustBeClear(t)(Check(t.Context(), txn))
+
+	txn.selected = nil
+	txn.confirm(nil) // as a selection of another package does
 	mustBeClear(t)(Check(t.Context(), txn))
 }
 

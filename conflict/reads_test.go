@@ -97,3 +97,55 @@ func TestUnusableReadsMayHaveChosenAnyFile(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterMappingDoesNotDecideWhichFilesWereRead(t *testing.T) {
+	const (
+		schema = `{"type":"struct","fields":[{"name":"a","type":"long"},{"name":"b","type":"long"}]}`
+		row    = `{"a":5,"b":9}`
+		bounds = `{"numRecords":1,"minValues":` + row + `,"maxValues":` + row + `,"nullCount":{"a":0,"b":0}}`
+	)
+	r := race{protocol: listing("columnMapping", ""), table: metadataLine(schema)}
+	file := add("f", fmt.Sprintf(`"stats":%q`, bounds))
+	log := logOf(t, 0, []string{r.protocol, r.table}, []string{file}, []string{mappedTable("b", "a"), remove("f")})
+	txn := r.transaction(t)
+	txn.Reads = []Read{{SQL: "a = 5"}}
+	txn.ReadFiles = nil
+	result, err := checker(t, log, Options{Mode: Stats}).Check(t.Context(), txn, Newest)
+	if result.Outcome != Conflicting {
+		t.Errorf("%s, want a conflict", outcomeOf(result, err))
+	}
+}
+
+func TestWhichRemovedFilesAreInferredAsRead(t *testing.T) {
+	winner := mustParseWinner(t, 2, remove("f", ids(1, 9)))
+	for _, tt := range []struct{ sql, loser, want string }{
+		{"id = 50", add("new"), "clear"},
+		{"id = 5", add("new"), string(FileRemoved)},
+		{"id = 5", add("f"), string(ReaddedFile)},
+		{"id = 5", remove("f"), string(FileRemovedTwice)},
+	} {
+		for _, engine := range []Engine{{}, {PartitionsOnly: true}} {
+			txn := readsOnly(t, "", Read{SQL: tt.sql})
+			txn.Actions = parse(t, tt.loser)
+			if got := outcomeOf(engine.Check(t.Context(), txn, winner)); got != tt.want {
+				t.Errorf("%+v, partitions only is %t: %s", tt, engine.PartitionsOnly, got)
+			}
+		}
+	}
+}
+
+func TestTheRestOfAForeignReadStillExcludesFiles(t *testing.T) {
+	winner := mustParseWinner(t, 2, fileLine(t, "adds", "w", []string{"k=b", "id=1..9"}))
+	for _, read := range []Read{
+		{SQL: "id = 50 AND s.x = 1"},
+		{SQL: "k = 'a' AND missing = 1"},
+		{SQL: "k = 'a' AND missing = 1", batch: true},
+	} {
+		txn := keyedBy(t, "string")
+		txn.CommitInfo = infoOf("WRITE")
+		txn.Reads = []Read{read}
+		if got := outcomeOf(Engine{ForeignReads: true}.Check(t.Context(), txn, winner)); got != "clear" {
+			t.Errorf("%+v: %s", read, got)
+		}
+	}
+}

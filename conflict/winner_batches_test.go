@@ -91,3 +91,22 @@ func TestAWideFormServesOnlyItsOwnSchema(t *testing.T) {
 		t.Errorf("got %s, and %s before the wide form", got, want)
 	}
 }
+
+func TestAReadOfEverythingKeepsTheUnsettledFiles(t *testing.T) {
+	w := mustParseWinner(t, 2, add("settled"), add("other")).parsed
+	txn := readsOnly(t, "", Read{SQL: "true"})
+	q := defaultChecker.newProbe(txn, txn.Metadata, vectorized.Options{}).stats
+	kept, _, err := w.survivors(t.Context(), q, defaultChecker.colstats(), map[int64]bool{0: true})
+	if err != nil || len(kept) != 1 || kept[0].path != "other" {
+		t.Errorf("kept %v, error: %v", kept, err)
+	}
+}
+
+// The checker's allocator fails the test if a batch is left.
+func TestACachedWinnerReleasesAllItsForms(t *testing.T) {
+	c := checker(t, logOf(t, 2, []string{add("w", ids(1, 9))}), Options{Mode: Stats})
+	for i := range maxLayouts + 1 {
+		c.o.PartitionZone = time.FixedZone("east", i)
+		mustBeClear(t)(c.Check(t.Context(), readsOnly(t, "", Read{SQL: "id = 50"}), Newest))
+	}
+}

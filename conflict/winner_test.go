@@ -35,3 +35,12 @@ func TestHolds(t *testing.T) {
 		})
 	}
 }
+
+func TestAWinnerWhoseAddsChangeDataIsNoCompaction(t *testing.T) {
+	log := logOf(t, 2, []string{infoLine("OPTIMIZE"), remove("f", noDataChange), add("g"), add("h")})
+	c := checker(t, log, Options{Mode: Stats, Rearranged: true})
+	result, err := c.Check(t.Context(), readsOnly(t, "", Read{SQL: "id = 5"}), Newest)
+	if result.Outcome != Conflicting {
+		t.Errorf("%s, want a conflict", outcomeOf(result, err))
+	}
+}
