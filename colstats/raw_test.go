@@ -323,6 +323,12 @@ func TestRawPartitionValues(t *testing.T) {
 				Value: arrayOf(t, mem, arrow.PrimitiveTypes.Int32, `[1, 2, 3, 4]`),
 			},
 			[]string{"[7, 7], no NULL", "all NULL", "[3, 3], no NULL", "nothing"}},
+		{"a key without any text counts before typed", "c integer",
+			RawDemand{
+				HasValueText: []uint64{0b0011},
+				Value:        arrayOf(t, mem, arrow.PrimitiveTypes.Int32, `[1, null, 3, null]`),
+			},
+			[]string{"all NULL", "all NULL", "[3, 3], no NULL", "nothing"}},
 		{"typed timestamps are exact", "c timestamp",
 			RawDemand{
 				Value: arrayOf(t, mem, arrow.FixedWidthTypes.Timestamp_us,
