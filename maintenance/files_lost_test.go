@@ -224,3 +224,55 @@ func TestUnreadCommitSparesStrayFiles(t *testing.T) {
 		table.expect(!verified, "f1")
 	}
 }
+
+func TestChecksumFileSavesAnOwnFileThatACheckpointLacks(t *testing.T) {
+	table := newTable(t, nil)
+	own := filename.New("t", "", 0)
+	table.put("f0")
+	table.step(0, table.written(own))
+	table.play(t, "sum")
+	table.lossyCheckpoint(t, own, "")
+	table.at(table.now.Add(10 * day))
+	table.doSteps("vacuum")
+	table.expect(true, own)
+}
+
+func TestRemovedFileIsNotALostOne(t *testing.T) {
+	for _, removal := range []string{"is in the log", "is gone", "goes after the listing"} {
+		table := newTable(t, nil)
+		own := filename.New("t", "", 0)
+		table.put("f0")
+		table.step(0, table.written(own), table.written("a.parquet"))
+		table.step(0, table.remove("a.parquet"))
+		table.step(0, table.remove(own))
+		table.step(0)
+		table.play(t, "prune nextWeek")
+		name := deltalog.CommitName(3)
+		if removal == "is gone" {
+			if err := table.store.Delete(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if removal == "goes after the listing" {
+			table = table.failingFor(name, logstore.ErrNotFound, storetest.Get, storetest.Open)
+		}
+		found, err := irreversibleSteps["vacuum"](t.Context(), table)
+		if err != nil || found.Warning != nil {
+			t.Errorf("the remove %s: %v, %v", removal, found.Warning, err)
+		}
+		table.expect(false, own, "a.parquet")
+	}
+}
+
+func TestVerifiedVacuumGoesOnAfterAnUnreadCommit(t *testing.T) {
+	table := scriptedTable(t, "commit commit sum copy nextWeek")
+	stray := filename.New("t", "", 0)
+	table.putAged(stray, 8*day)
+	table.log = table.denying(deltalog.CommitName(3), storetest.Get, storetest.Open)
+	found, err := irreversibleSteps["vacuum"](t.Context(), table)
+	if err != nil || found.Warning == nil {
+		t.Errorf("%v, %v", found.Warning, err)
+	}
+	table.expect(true, stray)
+	table.expect(false, "f1")
+}

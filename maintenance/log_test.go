@@ -292,3 +292,21 @@ func TestCleaningIsEnabledInAnyLetterCase(t *testing.T) {
 		t.Errorf("%+v, %v, and the log is\n%s", done, err, table.names())
 	}
 }
+
+func TestPropertiesWithoutEffectDoNotStopACleanUp(t *testing.T) {
+	table := newTable(t, map[string]string{
+		protectedBefore:                    "9", // the protocol lacks the feature
+		"delta.redirectWriterOnly-preview": "",
+	})
+	table.play(t, "commit copy")
+	table.expireAll()
+	table.doSteps("log")
+	table.expect(false, deltalog.CommitName(0))
+}
+
+func TestLogThatBeginsWithAV2CheckpointGetsAClassicOne(t *testing.T) {
+	table := longExpired(t, 1)
+	table.play(t, "expire")
+	table.doSteps("log")
+	table.expect(true, deltalog.Dir+"/"+checkpoint.Name{Version: 1}.String())
+}

@@ -109,3 +109,17 @@ func TestTidyDistrustsAClockThatIsAheadOfTheStore(t *testing.T) {
 	table.tidy(maintenance.TidyOptions{})
 	table.expect(true, "f0", deltalog.CommitName(0))
 }
+
+func TestInCommitTimestampInTheFutureDoesNotCount(t *testing.T) {
+	table := copiedTable(t, 1)
+	table.at(table.now.Add(-day))
+	table.doSteps("log")
+	table.check(3)
+	table.expect(false, deltalog.CommitName(2))
+}
+
+func TestCleanUpUsesTheCurrentTimeByDefault(t *testing.T) {
+	table := scriptedTable(t, "copy")
+	must(maintenance.CleanLog(t.Context(), table.log, maintenance.LogOptions{}))
+	table.expect(false, deltalog.CommitName(0))
+}
