@@ -473,3 +473,21 @@ func TestDistantChecksumFileCostsNoRequests(t *testing.T) {
 		}
 	}
 }
+
+// A checksum file needs the in-commit timestamp of its version. Without one, the existing file stays as it is.
+func TestChecksumIsNotReplacedWithoutItsTimestamp(t *testing.T) {
+	const version = 2
+	table := newTable(t, map[string]string{"delta.enableInCommitTimestamps": "true"})
+	table.step(0)
+	table.play(t, "sum commit brokenSum copy")
+	if err := table.cutLine(t.Context(), deltalog.CommitName(version), `{"commitInfo"`); err != nil {
+		t.Fatal(err)
+	}
+	table.step(0)
+	table.expireAll()
+	table.doSteps("log")
+	text, _, err := table.store.Get(t.Context(), checksumName(version), 1<<20)
+	if err != nil || string(text) != "x" {
+		t.Errorf("the checksum file has changed to %q: %v", text, err)
+	}
+}
