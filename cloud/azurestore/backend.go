@@ -172,7 +172,7 @@ func (b *backend) Read(
 func (b *backend) Put(ctx context.Context, key string, data []byte, c objects.Condition) (string, error) {
 	o := &blockblob.UploadOptions{AccessConditions: conditions(c)}
 	_, err := b.container.NewBlockBlobClient(key).Upload(once(ctx), streaming.NopCloser(bytes.NewReader(data)), o)
-	return "", objects.WriteError(status(err), c, b.explain(err, "w"))
+	return "", b.writeError(c, err)
 }
 
 func conditions(c objects.Condition) *blob.AccessConditions {

@@ -13,13 +13,38 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// status returns the HTTP status of the server's response, or 0 if there was none. For an existing name it returns 412,
-// as the other vendors do.
+// refusals has the remedies for blobs that Azure refuses with the status 409, until a person acts.
+var refusals = map[string]string{
+	"BlobImmutableDueToPolicy":    "a retention policy protects the blob: remove the policy, or wait until it ends",
+	"BlobImmutableDueToLegalHold": "a legal hold protects the blob: lift the hold",
+	"BlobArchived":                "the blob is archived: rehydrate it to an online tier",
+	"BlobBeingRehydrated":         "the blob is still archived: wait until it is rehydrated, which can take hours",
+}
+
+// isRefused reports whether an error has a code in refusals.
+func isRefused(err error) bool {
+	r, ok := errors.AsType[*azcore.ResponseError](err)
+	return ok && refusals[r.ErrorCode] != ""
+}
+
+// writeError converts the error of a write that was sent once. Only an existing blob can be protected or archived. So
+// if Azure reports that instead of the condition, the writer has lost a race, and a commit can try the next version.
+func (b *backend) writeError(c objects.Condition, err error) error {
+	if c == objects.IfAbsent && isRefused(err) {
+		return objects.WriteError(http.StatusPreconditionFailed, c, err)
+	}
+	return objects.WriteError(status(err), c, b.explain(err, "w"))
+}
+
+// status returns the HTTP status of the server's response, or 0 if there was none. It returns 412 for an existing name
+// and 403 for a refused blob, as the other vendors do. Azure returns 409 for both, which means busy for the others.
 func status(err error) int {
 	var r *azcore.ResponseError
 	switch {
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists):
-		return http.StatusPreconditionFailed // Azure returns 409, which means busy for the other vendors
+		return http.StatusPreconditionFailed
+	case isRefused(err):
+		return http.StatusForbidden
 	case errors.As(err, &r):
 		return r.StatusCode
 	}
@@ -38,6 +63,9 @@ func (b *backend) explain(err error, permission string) error {
 	switch {
 	case bloberror.HasCode(err, bloberror.ContainerNotFound):
 		return objects.Explain(at+": there is no such container", err)
+	case isRefused(err):
+		text := fmt.Sprintf("%s: %s (%s)", at, refusals[r.ErrorCode], r.ErrorCode)
+		return objects.Explain(text, logstore.ErrDenied, err)
 	case r.StatusCode == http.StatusForbidden, r.StatusCode == http.StatusUnauthorized:
 		text := fmt.Sprintf("%s: access denied: check the key or token, and the account's firewall; a role must be "+
 			"Storage Blob Data Contributor, and a signature needs the permission %q (%s)", at, permission, r.ErrorCode)

@@ -83,7 +83,7 @@ func (p *parts) commit(ctx context.Context, c objects.Condition) error {
 			return objects.WriteError(http.StatusPreconditionFailed, c, err)
 		}
 	}
-	return objects.WriteError(status(err), c, p.b.explain(err, "w"))
+	return p.b.writeError(c, err)
 }
 
 func (p *parts) Landed(ctx context.Context) (bool, error) {

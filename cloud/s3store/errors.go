@@ -65,6 +65,8 @@ func (b *backend) advise(err error) (advice string, kind error) {
 		return "the credentials have expired: get new ones", objects.ErrExpired
 	case "RequestTimeout", "IncompleteBody": // with status 400
 		return "the connection stalled or broke while the request was sent", objects.ErrLater
+	case "InvalidObjectState":
+		return "the object is archived: restore it, and exempt the table from archiving", logstore.ErrDenied
 	case "RequestTimeTooSkewed":
 		return "this machine's clock is wrong", nil
 	case "PermanentRedirect", "AuthorizationHeaderMalformed", "MovedPermanently":
