@@ -1,13 +1,10 @@
 package interop
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/substrait-io/substrait-protobuf/go/substraitpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -86,12 +83,12 @@ func functions(m *substraitpb.ExtendedExpression) (map[uint32]string, error) {
 	err := unknownFields(m, 1, func(field []byte) error { // SimpleExtensionURI: anchor = 1, uri = 2
 		var anchor uint64
 		var uri string
-		err := eachField(field, func(n protowire.Number, number uint64, text []byte) {
-			switch n {
+		err := eachField(field, func(f wireField) {
+			switch f.number {
 			case 1:
-				anchor = number
+				anchor = f.varint
 			case 2:
-				uri = string(text)
+				uri = string(f.bytes)
 			}
 		})
 		own[fmt.Sprint("uri", uint32(anchor))] = strings.HasPrefix(uri,
@@ -110,9 +107,9 @@ func functions(m *substraitpb.ExtendedExpression) (map[uint32]string, error) {
 		extension := fmt.Sprint("urn", f.GetExtensionUrnReference())
 		if f.GetExtensionUrnReference() == 0 && len(m.GetExtensionUrns()) == 0 {
 			var reference uint64 // extension_uri_reference = 1
-			if err := eachField(f.ProtoReflect().GetUnknown(), func(n protowire.Number, number uint64, _ []byte) {
-				if n == 1 {
-					reference = number
+			if err := eachField(f.ProtoReflect().GetUnknown(), func(field wireField) {
+				if field.number == 1 {
+					reference = field.varint
 				}
 			}); err != nil {
 				return nil, err
@@ -133,36 +130,43 @@ func functions(m *substraitpb.ExtendedExpression) (map[uint32]string, error) {
 
 // unknownFields calls fn with the bytes of each unknown field of m that has the given number.
 func unknownFields(m proto.Message, number protowire.Number, fn func([]byte) error) (err error) {
-	failed := eachField(m.ProtoReflect().GetUnknown(), func(n protowire.Number, _ uint64, text []byte) {
-		if n == number && err == nil {
-			err = fn(text)
+	failed := eachField(m.ProtoReflect().GetUnknown(), func(f wireField) {
+		if f.number == number && err == nil {
+			err = fn(f.bytes)
 		}
 	})
 	return errors.Join(failed, err)
 }
 
-// eachField calls fn for each field of an encoded message. number is set for varints, text for bytes.
-func eachField(b []byte, fn func(n protowire.Number, number uint64, text []byte)) error {
+// A wireField is a field of an encoded message. Its encoding says whether varint or bytes has the value.
+type wireField struct {
+	number   protowire.Number
+	encoding protowire.Type
+	varint   uint64
+	bytes    []byte
+}
+
+// eachField calls fn for each field of an encoded message.
+func eachField(b []byte, fn func(wireField)) error {
 	for len(b) > 0 {
 		n, t, size := protowire.ConsumeTag(b)
 		if size < 0 {
 			return protowire.ParseError(size)
 		}
 		b = b[size:]
-		var number uint64
-		var text []byte
+		f := wireField{number: n, encoding: t}
 		switch t {
 		case protowire.VarintType:
-			number, size = protowire.ConsumeVarint(b)
+			f.varint, size = protowire.ConsumeVarint(b)
 		case protowire.BytesType:
-			text, size = protowire.ConsumeBytes(b)
+			f.bytes, size = protowire.ConsumeBytes(b)
 		default:
 			size = protowire.ConsumeFieldValue(n, t, b)
 		}
 		if size < 0 {
 			return protowire.ParseError(size)
 		}
-		fn(n, number, text)
+		fn(f)
 		b = b[size:]
 	}
 	return nil
@@ -391,75 +395,4 @@ func (s *substrait) column(e *substraitpb.Expression) *schema.Column {
 		return nil
 	}
 	return c
-}
-
-// value returns the value of a literal. ok is false if its type isn't supported in comparisons.
-func value(l *substraitpb.Expression_Literal) (v predicate.Value, ok bool) {
-	if l == nil || l.GetTypeVariationReference() != 0 {
-		return v, false
-	}
-	switch x := l.GetLiteralType().(type) {
-	case *substraitpb.Expression_Literal_Boolean:
-		return predicate.BoolOf(x.Boolean), true
-	case *substraitpb.Expression_Literal_I8:
-		return predicate.IntOf(schema.Long, int64(x.I8)), true
-	case *substraitpb.Expression_Literal_I16:
-		return predicate.IntOf(schema.Long, int64(x.I16)), true
-	case *substraitpb.Expression_Literal_I32:
-		return predicate.IntOf(schema.Long, int64(x.I32)), true
-	case *substraitpb.Expression_Literal_I64:
-		return predicate.IntOf(schema.Long, x.I64), true
-	case *substraitpb.Expression_Literal_Fp32:
-		return predicate.FloatOf(schema.Double, float64(x.Fp32)), !math.IsNaN(float64(x.Fp32))
-	case *substraitpb.Expression_Literal_Fp64:
-		return predicate.FloatOf(schema.Double, x.Fp64), !math.IsNaN(x.Fp64)
-	case *substraitpb.Expression_Literal_String_:
-		return predicate.StringOf(x.String_), true
-	case *substraitpb.Expression_Literal_Date:
-		return predicate.IntOf(schema.Date, int64(x.Date)), true
-	case *substraitpb.Expression_Literal_Timestamp:
-		//lint:ignore SA1019 PyArrow writes it
-		return predicate.IntOf(schema.TimestampNTZ, x.Timestamp), true
-	case *substraitpb.Expression_Literal_TimestampTz:
-		//lint:ignore SA1019 PyArrow writes it
-		return predicate.IntOf(schema.Timestamp, x.TimestampTz), true
-	case *substraitpb.Expression_Literal_PrecisionTimestamp_:
-		micros, ok := micros(x.PrecisionTimestamp)
-		return predicate.IntOf(schema.TimestampNTZ, micros), ok
-	case *substraitpb.Expression_Literal_PrecisionTimestampTz:
-		micros, ok := micros(x.PrecisionTimestampTz)
-		return predicate.IntOf(schema.Timestamp, micros), ok
-	case *substraitpb.Expression_Literal_Decimal_:
-		return decimalLiteral(x.Decimal)
-	}
-	return v, false
-}
-
-// micros converts t to microseconds. It returns false if the result would be inexact or overflow.
-func micros(t *substraitpb.Expression_Literal_PrecisionTimestamp) (int64, bool) {
-	v := t.GetValue()
-	switch t.GetPrecision() {
-	case 0:
-		return v * 1_000_000, v > math.MinInt64/1_000_000 && v < math.MaxInt64/1_000_000
-	case 3:
-		return v * 1000, v > math.MinInt64/1000 && v < math.MaxInt64/1000
-	case 6:
-		return v, true
-	case 9:
-		return v / 1000, v%1000 == 0
-	}
-	return 0, false
-}
-
-func decimalLiteral(d *substraitpb.Expression_Literal_Decimal) (v predicate.Value, ok bool) {
-	p, scale := d.GetPrecision(), d.GetScale()
-	if len(d.GetValue()) != 16 || p < 1 || p > 38 || scale < 0 || scale > p {
-		return v, false
-	}
-	n := decimal128.New(int64(binary.LittleEndian.Uint64(d.Value[8:])), binary.LittleEndian.Uint64(d.Value))
-	// The value must fit the precision that the literal declares.
-	if !n.FitsInPrecision(p) {
-		return v, false
-	}
-	return predicate.DecimalOf(n, uint8(p), uint8(scale)), true
 }
