@@ -95,11 +95,16 @@ func FlagError(cmd *cobra.Command, err error) error {
 		return Usagef("%w%s", err, Meant("--", unknown.GetSpecifiedName(), names))
 	case errors.As(err, &repeated):
 		return UsageError{Err: repeated}
-	case errors.As(err, &invalid) && errors.Is(err, strconv.ErrSyntax) &&
-		strings.HasPrefix(invalid.GetFlag().Value.Type(), "int"):
+	case errors.As(err, &invalid) && lacksWholeNumber(invalid):
 		return Usagef("--%s %q is not a whole number", invalid.GetFlag().Name, invalid.GetValue())
 	}
 	return UsageError{Err: err}
+}
+
+// lacksWholeNumber reports whether an integer flag got other text. Since 1.1, pflag's errors don't wrap their cause.
+func lacksWholeNumber(invalid *pflag.InvalidValueError) bool {
+	_, err := strconv.ParseInt(invalid.GetValue(), 0, 64)
+	return errors.Is(err, strconv.ErrSyntax) && strings.HasPrefix(invalid.GetFlag().Value.Type(), "int")
 }
 
 // Newest hides the default of a flag in help: it is the number that stands for the latest version.
