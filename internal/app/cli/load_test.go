@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -334,6 +335,27 @@ type watcher struct {
 func (w *watcher) Write(p []byte) (int, error) {
 	defer func() { w.wrote(w.String()) }()
 	return w.Buffer.Write(p)
+}
+
+func TestChangesSuggestsAVersionThatIsKept(t *testing.T) {
+	s := newSandbox(t, people)
+	for range 5 {
+		s.run("append t ids.csv --create", exitDone)
+	}
+	s.run("checkpoint t", exitDone, "version 5")
+	s.run("append t ids.csv", exitDone)
+	for version := range 4 { // version 4 has its commit, but no checkpoint to start from
+		files, _ := filepath.Glob(fmt.Sprintf("t/_delta_log/%020d.*", version))
+		for _, name := range files {
+			if err := os.Remove(name); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for version := range 4 {
+		s.run(fmt.Sprint("changes t --from ", version), exitError, "use --from 5")
+	}
+	s.run("changes t --from 5", exitDone)
 }
 
 func TestChanges(t *testing.T) {

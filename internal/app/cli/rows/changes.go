@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/shellword"
 )
@@ -114,11 +115,22 @@ func (a *app) changes(ctx context.Context, name string, f *changesFlags) (err er
 	}
 	beyondLog := q.From > t.Head().Version+1
 	if bad, ok := errors.AsType[*live.ChangesError](err); ok && !beyondLog {
-		later := bad.Version + 1
-		if errors.Is(err, live.ErrSchemaChanged) {
-			later = bad.Version
+		if later, ok := startAfter(ctx, t.Table, bad); ok {
+			err = fmt.Errorf("%w; to try the later versions, use --from %d", err, later)
 		}
-		err = fmt.Errorf("%w; to try the later versions, use --from %d", err, later)
 	}
 	return t.Explain(err)
+}
+
+// startAfter returns the first version at which a reader can begin again after an error, if it knows one.
+func startAfter(ctx context.Context, t *live.Table, bad *live.ChangesError) (version int64, ok bool) {
+	version = bad.Version + 1
+	if errors.Is(bad, live.ErrSchemaChanged) {
+		version = bad.Version
+	}
+	_, err := t.ChangesSchema(ctx, live.ChangeQuery{From: version, To: &version})
+	if expired, ok := errors.AsType[*deltalog.VersionError](err); ok {
+		return expired.Oldest, true
+	}
+	return version, err == nil
 }
