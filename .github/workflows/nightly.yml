@@ -81,6 +81,16 @@ jobs:
           cache: repeats
       - run: .ci/run repeats
 
+  newest:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+        with:
+          cache: newest
+      - run: .ci/run newest
+
   chain:
     runs-on: ubuntu-24.04 # has PostgreSQL and Maven
     timeout-minutes: 90
