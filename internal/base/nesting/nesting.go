@@ -11,6 +11,7 @@ import (
 
 const (
 	// MaxInFile is the greatest number of names in the path of a Parquet column that deltaskip reads or writes.
+	// The Parquet reader relies on levels below 128.
 	MaxInFile = 64
 	// MaxInCheckpoint is the same for a column with typed statistics, which lie below add.stats_parsed.minValues.
 	MaxInCheckpoint = MaxInFile - 3

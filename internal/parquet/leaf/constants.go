@@ -1,12 +1,14 @@
 package leaf
 
+import "github.com/deltaskip/deltaskip/internal/base/nesting"
+
 // This file has the numbers of parquet.thrift and of Thrift's compact protocol, which package encoder uses too.
 
 // Magic is at both ends of a file.
 const Magic = "PAR1"
 
 // MaxDepth is the maximum nesting depth of structs and schemas. It ensures that levels fit a byte.
-const MaxDepth = 64
+const MaxDepth = nesting.MaxInFile
 
 // A ThriftType is a type of the compact protocol. The field header of a boolean contains its value as the type.
 type ThriftType byte
