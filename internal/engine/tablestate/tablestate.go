@@ -1,4 +1,5 @@
-// Package tablestate has the one value in which a process keeps what it has learned about a table.
+// Package tablestate has the facts about a table that all users of one log share. Unlike the State of package live,
+// it owns no caches or jobs, and exists without an open table.
 //
 // A program creates its index, its committer and its maintenance separately, and their deltalog.Log is all that they
 // share. So the log holds the [State], and the packages of its fields must not import deltalog.

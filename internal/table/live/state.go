@@ -36,7 +36,8 @@ type Options struct {
 	Logger                      *slog.Logger
 }
 
-// A State is what a process knows and keeps of a table. It is safe for concurrent use.
+// A State holds what one open table owns until it is closed: its committer, index, caches and jobs. Package tablestate
+// has the few facts that these parts share through their log. A State is safe for concurrent use.
 type State struct {
 	o       Options
 	log     *deltalog.Log
