@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -152,7 +151,7 @@ func addAgain(txn *Transaction, adds []*Add) {
 		txn.Actions = append(txn.Actions, a)
 		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
 	}
-	spelling.Confirm(txn)
+	transactionOps.ConfirmPaths(txn)
 }
 
 // prepareRowTracking returns nil unless a transaction turns on row tracking while files may lack row ids. Then it takes

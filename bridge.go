@@ -1,13 +1,16 @@
 package deltaskip
 
 import (
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
-	logOps      = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
-	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	snapshotOps    = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -170,7 +169,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 			r.result.FilesRestored, r.result.BytesRestored = r.result.FilesRestored+1, r.result.BytesRestored+a.Size
 		}
 	}
-	spelling.Confirm(txn, removed...)
+	transactionOps.ConfirmPaths(txn, removed...)
 	txn.WrittenSince, err = r.removedSince(ctx, now, onlyThen)
 	return adds, err
 }

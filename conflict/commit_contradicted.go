@@ -14,7 +14,10 @@ import (
 // This file keeps a committer from writing what depends on a view that the log contradicts: see package ledger.
 
 func init() {
-	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{Basis: (*Transaction).basis})
+	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{
+		Basis:        (*Transaction).basis,
+		ConfirmPaths: (*Transaction).confirmPaths,
+	})
 }
 
 // basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.

@@ -383,6 +383,6 @@ func (f *offeredTxn) transaction(table *deltalog.Head) (*Transaction, error) {
 	for _, file := range f.ReadFiles {
 		txn.ReadFiles = append(txn.ReadFiles, ReadFile(file))
 	}
-	txn.confirm(nil)
+	txn.confirmPaths()
 	return txn, nil
 }

@@ -1,20 +1,13 @@
 package conflict
 
-import (
-	"maps"
-
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
-)
+import "maps"
 
 // A selection takes its paths from the log, so a commit needn't look them up. Those that a caller has put into
 // ReadFiles prove nothing.
 
-func init() {
-	spelling.Confirm = func(txn any, paths ...string) { txn.(*Transaction).confirm(paths) }
-}
-
-// confirm implements [spelling.Confirm].
-func (t *Transaction) confirm(paths []string) {
+// confirmPaths records that the read version has the files in ReadFiles, and the given ones, under exactly these paths.
+// It doesn't affect earlier copies of the transaction. It isn't exported, because a wrong promise would double rows.
+func (t *Transaction) confirmPaths(paths ...string) {
 	confirmed := map[string]bool{}
 	maps.Copy(confirmed, t.confirmed)
 	keep := func(path string) {

@@ -97,9 +97,11 @@ type Commits[Commit any] struct {
 	RemovesBefore func(c *Commit, add int) int
 }
 
-// Transactions has functions of package conflict, by which an open table compares the views of two transactions.
+// Transactions has functions of package conflict, by which an open table compares the views of two transactions, and
+// tells one which of its paths come from the log.
 type Transactions[Transaction, Basis any] struct {
-	Basis func(*Transaction) Basis
+	Basis        func(*Transaction) Basis
+	ConfirmPaths func(t *Transaction, paths ...string)
 }
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.

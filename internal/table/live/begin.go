@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -71,7 +70,7 @@ func (s *State) BeginWhere(ctx context.Context, reads ...conflict.Read) (*confli
 			Path: m.Add.Path, PartitionValues: m.Add.PartitionValues, DeletionVector: m.Add.DeletionVector.UniqueID(),
 		})
 	}
-	spelling.Confirm(txn)
+	transactionOps.ConfirmPaths(txn)
 	return txn, filesOf(matches), nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -13,5 +14,6 @@ var (
 	committerOps = bridge.Of[bridge.Committers[
 		conflict.GroupCommitter, deltalog.Head, conflict.CommitOptions, opening.Owner,
 	]]()
-	logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/params"
 )
 
@@ -197,7 +196,7 @@ func (c *Call) PassOn() { c.passedOn = true }
 // A third rule would let rows lose their ids right after row tracking is turned on. It applies to no call.
 func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
 	txn.KeepsRowIDs = true
-	spelling.Confirm(txn)
+	transactionOps.ConfirmPaths(txn)
 	if len(txn.Reads) > 0 && txn.Isolation == nil {
 		level := conflict.TableIsolation(txn.Metadata)
 		if !c.current && level.Level != conflict.Serializable {

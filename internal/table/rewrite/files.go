@@ -26,7 +26,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
-	"github.com/deltaskip/deltaskip/internal/engine/spelling"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -83,7 +82,7 @@ func (r *Rewrite) Fill(ctx context.Context, txn *conflict.Transaction, change Ch
 			metrics["numAddedFiles"]++
 		}
 	}
-	spelling.Confirm(txn, paths...)
+	transactionOps.ConfirmPaths(txn, paths...)
 	txn.CommitInfo = operation.Info(txn.CommitInfo.Operation(), txn.CommitInfo.OperationParameters(), metrics)
 	txn.ReadWholeTable = true
 	txn.KeepsRowIDs = true
