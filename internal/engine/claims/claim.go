@@ -169,9 +169,8 @@ func (c *Claim) Raise(ctx context.Context) error {
 func (c *Claim) write(ctx context.Context, renewal int) error {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
-	content := fmt.Appendf(nil, `{"format":1,"renewal":%d}`, renewal)
 	sent := time.Now()
-	if err := safely(func() error { return c.line.store.Put(ctx, c.name, content) }); err != nil {
+	if err := safely(func() error { return c.line.store.Put(ctx, c.name, content(renewal)) }); err != nil {
 		if !c.tenure.Endless { // a pause returns its failures
 			c.line.Refused(cannotWrite, err)
 		}
@@ -180,6 +179,8 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 	c.renewed(sent)
 	return nil
 }
+
+func content(renewal int) []byte { return fmt.Appendf(nil, `{"format":1,"renewal":%d}`, renewal) }
 
 // renew keeps the claim alive until it ends or has used up its time, and then withdraws it. Renewals show that
 // the process lives, so they go by the machine's clock.

@@ -12,6 +12,8 @@
 // long is that of a writer that died. The content only makes each renewal differ. Any other name with a lease counts by
 // its place in the order, so later releases can add kinds, and the first release honors all of these in its changes.
 //
+// A writer watches a claim for its lease, unless the store's own times show that it is older: see stamp.go.
+//
 // A writer that may not delete lets the lease of its claim run out, and uses the file again for a later claim.
 //
 // Within a process, changes wait for a claim on rows only for a few of its attempts at a time.

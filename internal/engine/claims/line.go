@@ -82,6 +82,10 @@ type Line struct {
 	urgent      string               // the last announced claim that is no pause; may be empty
 	listFailure error                // of the last poll
 	leftovers   map[string]time.Time // this writer's claims that it couldn't delete, and when it tried
+	hasListed   bool                 // some poll has worked
+
+	stampDue bool          // the next poll writes the stamp
+	skew     time.Duration // by how much the store's clock was ahead at the last stamp
 }
 
 // An otherClaim is a claim of another writer. Its lease outlasts the calls that wait: if each call began to count
@@ -90,6 +94,7 @@ type otherClaim struct {
 	logstore.Entry
 	first, renewed time.Time // when this writer first saw the claim, and its present content
 	expired        bool
+	doubted        bool // its age has called for a stamp
 	swept          bool // it has expired, and this writer sends no further request to delete it
 }
 

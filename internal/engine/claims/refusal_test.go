@@ -201,3 +201,32 @@ func TestOneDeniedListingHidesNoAnnouncedPause(t *testing.T) {
 		t.Error("the writer may commit")
 	}
 }
+
+func TestAnExpiredTokenEndsNoPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &unlistable{Store: memstore.New()}
+		ctx, pause := NewLine(store.Store, nil).Pause(t.Context())
+		if err := pause.Raise(ctx); err != nil {
+			t.Fatal(err)
+		}
+		defer pause.End()
+		l := NewLine(store, nil)
+		l.Poll(t.Context())
+		store.denied = true
+		for range 4 {
+			time.Sleep(PauseLease)
+			l.Poll(t.Context())
+		}
+		if !l.ForVersion(true).Paused {
+			t.Error("the writer may commit")
+		}
+
+		unauthorized := NewLine(store, nil)
+		unauthorized.Poll(t.Context())
+		unauthorized.PauseAnnounced(Announcement(ctx))
+		unauthorized.Poll(t.Context())
+		if unauthorized.ForVersion(true).Paused {
+			t.Error("a writer waits that could never see the end of the pause")
+		}
+	})
+}
