@@ -8,6 +8,7 @@ package tablestate
 import (
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -26,6 +27,20 @@ type State struct {
 	// Damaged is set when a reader meets a damaged page of a checkpoint. The next checkpoint clears it, and verifies
 	// the sidecars that it reuses. If that checkpoint fails, it sets Damaged again.
 	Damaged atomic.Bool
+
+	// Added is about how many files the versions of this process have added. It only decides when to compact.
+	Added atomic.Int64
+}
+
+// CountAdded counts a version that this process may have written. A version without files counts as one file.
+func (s *State) CountAdded(actions []action.Action) {
+	var files int64
+	for _, a := range actions {
+		if _, ok := a.(*action.Add); ok {
+			files++
+		}
+	}
+	s.Added.Add(max(files, 1))
 }
 
 // New returns the state of the table in a store, before anything has been read.

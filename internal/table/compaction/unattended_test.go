@@ -147,7 +147,7 @@ func TestUnreadableFilesStopNoAutomaticCompaction(t *testing.T) {
 
 // For half a minute, the store rejects some or all reads of data files.
 func TestThrottlingCostsAutomaticCompactionLittle(t *testing.T) {
-	const partitions, filesEach, appends = 8, 16, 20
+	const partitions, filesEach, appends = 8, 16, 24
 	const files = partitions * filesEach
 	for name, c := range map[string]struct {
 		rejects      func(old bool, attempt int) bool
