@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -29,8 +30,10 @@ type Job struct {
 	cancel context.CancelFunc
 
 	mu     sync.Mutex
-	wanted int64         // the version of the last request; -1 before the first
-	idle   chan struct{} // closed when the goroutine ends; nil if there is none
+	wanted int64 // the version of the last request; -1 before the first
+	// Each channel is closed when its run has ended, or was dropped.
+	running chan struct{} // nil if the job is idle
+	queued  chan struct{} // nil unless a request waits for the run in progress
 }
 
 // AddJob adds a job that follows the versions which this process writes, if they are due. Close lets it go on for the
@@ -87,19 +90,22 @@ func (j *Job) Request(version int64) {
 	defer j.mu.Unlock()
 	// Callers report their versions in any order. While the job is idle, a lower version may also be that of a table
 	// that has replaced this one.
-	if version == j.wanted || version < j.wanted && j.idle != nil || j.ctx.Err() != nil {
+	if version == j.wanted || version < j.wanted && j.running != nil || j.ctx.Err() != nil {
 		return
 	}
 	j.wanted = version
-	if j.idle == nil {
-		j.idle = make(chan struct{})
+	switch {
+	case j.running == nil:
+		j.running = make(chan struct{})
 		go j.work(version)
+	case j.queued == nil:
+		j.queued = make(chan struct{})
 	}
 }
 
 // work runs the job until there is no newer request.
 func (j *Job) work(version int64) {
-	for more := true; more; version, more = j.next(version) {
+	for more := true; more; version, more = j.next() {
 		err := guard.Call(func() error { return j.run(j.ctx, version) })
 		if err != nil && j.ctx.Err() == nil {
 			j.report(err)
@@ -108,15 +114,17 @@ func (j *Job) work(version int64) {
 }
 
 // next returns the version to run for after the one that is done. If there is none, the job becomes idle.
-func (j *Job) next(done int64) (version int64, ok bool) {
+func (j *Job) next() (version int64, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.wanted != done && j.ctx.Err() == nil {
-		return j.wanted, true
+	if j.queued != nil && j.ctx.Err() != nil {
+		close(j.queued)
+		j.queued = nil
 	}
-	close(j.idle)
-	j.idle = nil
-	return 0, false
+	close(j.running)
+	j.running = j.queued
+	j.queued = nil
+	return j.wanted, j.running != nil
 }
 
 // Finish waits for a job as [State.Close] does. A job that commits has to end before that. j may be nil.
@@ -130,13 +138,32 @@ func (j *Job) Finish() {
 
 // Wait returns when the job is idle.
 func (j *Job) Wait() {
+	for done := j.lastRun(); done != nil; done = j.lastRun() {
+		<-done
+	}
+}
+
+// lastRun returns the channel of the run that serves the last request, or nil if the job is idle. j may be nil.
+func (j *Job) lastRun() <-chan struct{} {
 	if j == nil {
-		return
+		return nil
 	}
 	j.mu.Lock()
-	idle := j.idle
-	j.mu.Unlock()
-	if idle != nil {
-		<-idle
+	defer j.mu.Unlock()
+	return cmp.Or(j.queued, j.running)
+}
+
+// Await waits until the requests so far are served, or ctx ends. That takes two runs at most, even if the job never
+// becomes idle. j may be nil.
+func (j *Job) Await(ctx context.Context) error {
+	done := j.lastRun()
+	if done == nil {
+		return nil
+	}
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,26 @@ func TestAJobSkipsVersionsAndEndsWithItsGrace(t *testing.T) {
 		if !slices.Equal(ran, []int64{1, 3, 4}) || len(reported) != 1 ||
 			!errors.As(reported[0], new(*conflict.PanicError)) {
 			t.Errorf("ran for %v, and reported %v", ran, reported)
+		}
+	})
+}
+
+func TestAwaitCoversTheRequestsSoFarAndNoLaterOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var done atomic.Int64
+		b := background{ctx: t.Context()}
+		defer b.close()
+		var j *Job
+		j = b.add(time.Minute, func(_ context.Context, version int64) error {
+			j.Request(version + 1)
+			time.Sleep(time.Second)
+			done.Store(version)
+			return nil
+		})
+		j.Request(1)
+		synctest.Wait()
+		if err := j.Await(t.Context()); err != nil || done.Load() != 2 {
+			t.Errorf("version %d is done: %v", done.Load(), err)
 		}
 	})
 }

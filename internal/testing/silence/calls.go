@@ -124,6 +124,11 @@ var lifeCalls = []Call{
 		r.table = nil
 		return "", err
 	}},
+	write("Wait after an append", func(ctx context.Context, t table) (deltaskip.Committed, error) {
+		committed, err := appendOne(ctx, t)
+		_ = t.Wait(ctx) // it must end in time, but its error says nothing about the commit
+		return committed, err
+	}).with("delta.checkpointInterval", "1"),
 	read("Pause", func(ctx context.Context, t table) (ran bool, err error) {
 		err = t.Pause(ctx, func(context.Context) error {
 			ran = true

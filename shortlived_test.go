@@ -1,0 +1,232 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+type order struct{ ID int64 }
+
+const foreignCommit = `{"commitInfo":{"operation":"WRITE"}}` + "\n"
+
+// newOrders returns a store with a table that has automatic compaction.
+func newOrders(t *testing.T, checkpointInterval string) logstore.Store {
+	store := memstore.New()
+	d := Definition{Properties: map[string]string{
+		"delta.autoOptimize.autoCompact": "true",
+		"delta.checkpointInterval":       checkpointInterval,
+	}}
+	table, err := CreateFor[order](t.Context(), store, d, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	table.Close()
+	return store
+}
+
+func appendOrder(t *testing.T, table *Table) {
+	if _, err := AppendRows(t.Context(), table, []order{{1}}); err != nil {
+		t.Error(err)
+	}
+}
+
+// lagging returns a store whose requests take 50 ms. It shows each to a function just before it takes effect.
+func lagging(store logstore.Store, see func(storetest.Call)) logstore.Store {
+	return storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+		return func(_ context.Context, do func() error) error {
+			time.Sleep(50 * time.Millisecond)
+			see(c)
+			return do()
+		}
+	})
+}
+
+func TestAClaimIsWithdrawnBeforeTheAnswer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lastWinner string // after the claim is made
+		cancels    bool   // during the withdrawal
+		want       error
+	}{
+		"committed":             {},
+		"the caller can't wait": {cancels: true},
+		"conflict": {
+			lastWinner: `{"protocol":{"minReaderVersion":1,"minWriterVersion":99}}` + "\n", want: ErrConflict,
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			store := newStore(t)
+			var claimed, withdrawn atomic.Bool
+			table := open(t, lagging(store, func(c storetest.Call) {
+				isCommit := c.Op == storetest.PutIfAbsent && path.Ext(c.Name) == ".json"
+				switch {
+				case isCommit && !claimed.Load():
+					_ = store.PutIfAbsent(ctx, c.Name, []byte(foreignCommit))
+				case isCommit && tt.lastWinner != "":
+					_ = store.PutIfAbsent(ctx, c.Name, []byte(tt.lastWinner))
+				case path.Dir(c.Name) != claims.Dir:
+				case c.Op == storetest.Put:
+					claimed.Store(true)
+				case tt.cancels:
+					cancel()
+					time.Sleep(time.Second)
+				default:
+					withdrawn.Store(true)
+				}
+			}), Options{})
+			_, err := appendFile(ctx, table, file(0))
+			if !errors.Is(err, tt.want) || !withdrawn.Load() && ctx.Err() == nil {
+				t.Errorf("%s: %v, withdrawn: %t", name, err, withdrawn.Load())
+			}
+		})
+	}
+}
+
+// The files exist only in the log, and another process holds the lease. So each poll ends with a request for the lease.
+func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
+	const writers = 24
+	for name, tt := range map[string]struct{ foreign, commits, files, least, most int }{
+		"one file each":        {commits: 1, files: 1, least: 2, most: 4},
+		"every second version": {foreign: 1, commits: 1, files: 1, least: 2, most: 4},
+		"every fourth version": {foreign: 3, commits: 1, files: 1, least: 2, most: 4},
+		"two commits each":     {commits: 2, files: 1, least: 4, most: 8},
+		"many files at once":   {commits: 1, files: 8, least: writers, most: writers},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := t.Context()
+			store := newOrders(t, "1000")
+			var version int64
+			commit := func(table *Table, files int) {
+				txn, err := table.Begin(ctx)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for range files {
+					txn.Actions = append(txn.Actions, file(0))
+				}
+				committed, err := table.Commit(ctx, txn)
+				if err != nil {
+					t.Fatal(err)
+				}
+				version = committed.Version
+			}
+			loader := open(t, store, Options{NoMaintenance: true})
+			commit(loader, 10)
+			commit(loader, 10) // so that the writers begin with an odd version
+			var polls atomic.Int64
+			leased := storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+				if c.Op != storetest.PutIfAbsent || path.Base(c.Name) != "compacting" {
+					return nil
+				}
+				polls.Add(1)
+				return storetest.Fail(logstore.ErrExists)
+			})
+			for range writers {
+				table := open(t, leased, Options{})
+				for range tt.commits {
+					commit(table, tt.files)
+				}
+				table.Close()
+				for range tt.foreign {
+					version++
+					if err := store.PutIfAbsent(ctx, deltalog.CommitName(version), []byte(foreignCommit)); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			if n := int(polls.Load()); n < tt.least || n > tt.most {
+				t.Errorf("%s: %d polls, want %d to %d", name, n, tt.least, tt.most)
+			}
+		})
+	}
+}
+
+// A compaction's commit starts a checkpoint, and a checkpoint starts a clean-up.
+func TestNoRequestFollowsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newOrders(t, "1")
+		var frozen atomic.Bool
+		table := open(t, lagging(store, func(c storetest.Call) {
+			if frozen.Load() {
+				t.Errorf("%s of %s after Wait", c.Op, c.Name)
+			}
+		}), Options{})
+		const calls = 24
+		for range calls {
+			appendOrder(t, table)
+			if err := table.Wait(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			frozen.Store(true)
+			time.Sleep(time.Hour)
+			frozen.Store(false)
+		}
+		if written := checkpoints(t, store); len(written) <= calls {
+			t.Errorf("the checkpoints %v lack that of a compaction", written)
+		}
+	})
+}
+
+func TestWaitEndsBesideBusyWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		table := open(t, lagging(store, func(c storetest.Call) {
+			if strings.Contains(c.Name, ".checkpoint.") || path.Ext(c.Name) == ".crc" {
+				time.Sleep(100 * time.Millisecond) // so that these jobs fall behind
+			}
+		}), Options{})
+		for range 10 {
+			mustAppend(t, table, 0)
+		}
+		var waited atomic.Bool
+		var waiting sync.WaitGroup
+		defer waiting.Wait()
+		waiting.Go(func() { waited.Store(table.Wait(t.Context()) == nil) })
+		for range 80 {
+			mustAppend(t, table, 0)
+		}
+		if !waited.Load() || !slices.Contains(checkpoints(t, store), 10) {
+			t.Errorf("waited: %t, checkpoints: %v", waited.Load(), checkpoints(t, store))
+		}
+	})
+}
+
+func TestWaitEndsWithItsContextOrWithClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := storetest.Faulty(newOrders(t, "1"), func(c storetest.Call) storetest.Fault {
+			if strings.Contains(c.Name, ".checkpoint.") {
+				return storetest.Delay(nil)
+			}
+			return nil
+		})
+		table := open(t, silent, Options{OnError: func(error) {}})
+		appendOrder(t, table)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := table.Wait(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("with a silent store: %v", err)
+		}
+		appendOrder(t, table) // Close drops its checkpoint
+		waited := make(chan error)
+		go func() { waited <- table.Wait(t.Context()) }()
+		table.Close()
+		if err := errors.Join(<-waited, table.Wait(ctx)); err != nil {
+			t.Errorf("during or after Close: %v", err)
+		}
+	})
+}
