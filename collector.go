@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -164,7 +165,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	var committed Committed
 	var err error
 	panicked := guard.Call(func() error {
-		committed, err = c.Table.AppendWith(ctx, o, rows...)
+		committed, err = c.Table.AppendWith(host.Shared(ctx, c.Table.live.Life, len(callers)), o, rows...)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
@@ -91,7 +92,8 @@ func (t *Table) cleanUp(ctx context.Context, _ int64) error {
 		t.state.Report(fmt.Errorf("deltaskip: %w: expired files are left: run `deltaskip clean`", ErrUnfinished))
 	}
 	u := &t.upkeep
-	u.outlook.LookAhead(u.closing, t.logger(), u.log, t.state.Now()) // Close doesn't wait for advice
+	untilClose := host.WithValuesOf(u.closing, ctx) // Close doesn't wait for advice
+	u.outlook.LookAhead(untilClose, t.logger(), u.log, t.state.Now())
 	return err
 }
 

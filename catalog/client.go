@@ -18,6 +18,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 )
 
@@ -197,7 +198,8 @@ func (c *Client) token(ctx context.Context) (string, error) {
 	return token, nil
 }
 
-func (c *Client) once(ctx context.Context, method, path, token string, body []byte, out any) error {
+func (c *Client) once(ctx context.Context, method, path, token string, body []byte, out any) (err error) {
+	defer host.Recover(&err) // of the program's HTTP client; like a broken connection, it leaves the outcome open
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%w: %w", errNotSent, err)
 	}

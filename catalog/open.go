@@ -59,7 +59,7 @@ func (c *Client) Open(ctx context.Context, name Name, o Options) (Folder, error)
 	if !t.managed() {
 		return storage, nil
 	}
-	return newStore(c, name, storage, t, o), nil
+	return newStore(ctx, c, name, storage, t, o), nil
 }
 
 // localPath returns the path of a file:// location.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -48,12 +49,12 @@ type publisher struct {
 	last   error // of the last try to publish
 }
 
-func (p *publisher) begin(s *Store) {
+func (p *publisher) begin(ctx context.Context, s *Store) {
 	*p = publisher{
 		s: s, closing: make(chan struct{}), wake: make(chan struct{}, 1), turn: make(chan struct{}, 1),
 		own: map[int64][]byte{},
 	}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.ctx, p.cancel = context.WithCancel(host.Detach(ctx))
 	v := s.known()
 	p.published, p.reported = v.unpublished()-1, v.unpublished()-1
 }

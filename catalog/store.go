@@ -16,6 +16,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -67,7 +68,7 @@ func (v *view) find(version int64) (commit, bool) {
 // unpublished returns the first version that may not be published.
 func (v *view) unpublished() int64 { return v.latest - int64(len(v.commits)) + 1 }
 
-func newStore(c *Client, name Name, storage Folder, t *table, o Options) *Store {
+func newStore(ctx context.Context, c *Client, name Name, storage Folder, t *table, o Options) *Store {
 	s := &Store{
 		client: c, name: name, storage: storage, o: o, uuid: t.Metadata.UUID, entries: map[int64]logstore.Entry{},
 	}
@@ -75,7 +76,7 @@ func newStore(c *Client, name Name, storage Folder, t *table, o Options) *Store 
 	s.view.latest = -1
 	s.learn(t)
 	s.compactable.Store(t.allowsCompaction())
-	s.publisher.begin(s)
+	s.publisher.begin(ctx, s)
 	return s
 }
 
@@ -251,6 +252,7 @@ func (s *Store) list(ctx context.Context, startAfter string) ([]logstore.Entry, 
 		var failed error
 		go func() {
 			defer close(listed)
+			defer host.Recover(&failed)
 			files, failed = s.files(ctx, startAfter)
 		}()
 		v, err := s.refresh(ctx)

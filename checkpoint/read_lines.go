@@ -1,10 +1,10 @@
 package checkpoint
 
 import (
-	"context"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -29,7 +29,7 @@ var _ storedadds.Source = (*lateLines)(nil)
 // Lines implements [colstats.LateLines].
 func (l *lateLines) Lines(adds []int) ([][]byte, error) {
 	s := l.Select(adds)
-	return s.ReadAll(context.Background(), []storedadds.Selection{s})
+	return s.ReadAll(host.NoCaller, []storedadds.Selection{s})
 }
 
 // Release implements [colstats.LateLines].

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -158,7 +159,7 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 			to = l.batchEnd()
 		}
 		for _, r := range l.chunk.Ranges(nil, row, to) {
-			if err := loadPages(context.Background(), l.pages, r); err != nil {
+			if err := loadPages(host.NoCaller, l.pages, r); err != nil {
 				return nil, err
 			}
 		}

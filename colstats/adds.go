@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -19,7 +20,7 @@ func (b *Batch) Lines(rows []int) ([][]byte, error) {
 	if b.lines == nil {
 		return nil, ErrNoLines
 	}
-	return ReadAdds(context.Background(), []Selection{b.Adds().Select(rows)})
+	return ReadAdds(host.NoCaller, []Selection{b.Adds().Select(rows)})
 }
 
 // An AddSource provides the whole adds of a batch, without keeping its facts in memory. It is safe for concurrent use,

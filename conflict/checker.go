@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
@@ -199,6 +200,13 @@ type checkState struct {
 	candidate *candidate
 	result    *Result // where to store the caller's result
 	err       error   // what ended the check: a [*Conflict] or any other error
+	// caller is the context of the call that waits for the check. It is nil if that call runs the check itself.
+	caller context.Context
+}
+
+// within returns the context for work on this candidate alone, whose events go to its caller.
+func (r *checkState) within(ctx context.Context) context.Context {
+	return host.OnBehalfOf(ctx, r.caller)
 }
 
 // checked returns the event about a check against the winners that starts at version from.
@@ -355,7 +363,7 @@ func (c *Checker) readWinner(
 	}
 	commit, batch, err := read(demand)
 	// If decoding caused the panic, skipping fails when the winner is checked.
-	if broken := (*PanicError)(nil); errors.As(err, &broken) {
+	if isPanic(err) {
 		commit, batch, err = read(nil)
 	}
 	if err != nil {
@@ -402,7 +410,7 @@ func heldBytes(e logstore.Entry) int64 { return 2 * max(e.Size, 0) }
 // step checks every candidate against one winner, several in parallel.
 func (c *Checker) step(ctx context.Context, checks []*checkState, w *winner) {
 	if len(checks) == 1 {
-		checks[0].err = c.against(ctx, checks[0].candidate, w)
+		checks[0].err = c.against(checks[0].within(ctx), checks[0].candidate, w)
 		return
 	}
 	var group sync.WaitGroup
@@ -410,7 +418,7 @@ func (c *Checker) step(ctx context.Context, checks []*checkState, w *winner) {
 	for range min(len(checks), c.o.Workers) {
 		group.Go(func() {
 			for r := range next {
-				r.err = c.against(ctx, r.candidate, w)
+				r.err = c.against(r.within(ctx), r.candidate, w)
 			}
 		})
 	}
@@ -423,7 +431,7 @@ func (c *Checker) step(ctx context.Context, checks []*checkState, w *winner) {
 
 func (c *Checker) observe(ctx context.Context, e Event) {
 	if c.o.Observer != nil {
-		c.o.Observer.Observe(labels.WithName(ctx, c.tableName()), e)
+		notify(labels.WithName(ctx, c.tableName()), c.o.Observer, e)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
@@ -34,6 +35,7 @@ type Committer struct {
 	log     *deltalog.Log
 	checker *Checker
 	o       CommitOptions
+	opened  context.Context // has the values for shared work and work in the background; never ends
 	line    *claims.Line
 	writer  *pacing.Writer // of that line
 	backlog *backlog.Meter
@@ -54,8 +56,7 @@ type Committer struct {
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
 
-	winners    *WinnerCache // nil unless the committer has made it for a budget
-	leaveLimit func()       // nil without a SharedLimit
+	leaveLimit func() // nil without a SharedLimit
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -63,6 +64,8 @@ type Committer struct {
 // that has passed the test is not tested again. The test cannot detect writers that take turns by another scheme, such
 // as a lock table. Open the table at the same time and call [Committer.Start], so that the test takes no time of its
 // own. Meanwhile, one listing finds out whether the table is paused.
+//
+// Work in the background has the values of ctx, but doesn't end with it. So do the commits of a [GroupCommitter].
 func NewCommitter(ctx context.Context, log *deltalog.Log, o CommitOptions) (*Committer, error) {
 	return newCommitterWithin(ctx, log, o, nil)
 }
@@ -96,6 +99,7 @@ func newCommitterWithin(
 		}
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, notifying: semaphore.NewWeighted(1)}
+	com.opened = host.Detach(ctx)
 	com.line = line
 	com.writer = line.Writer()
 	state := logOps.State(log)
@@ -160,8 +164,8 @@ func (c *Committer) Close() {
 	if c.cache != nil {
 		c.cache.Clear()
 	}
-	if c.winners != nil {
-		c.winners.Close()
+	if c.o.Cache == nil { // otherwise the caller closes it
+		c.checker.o.Cache.Close()
 	}
 	if c.leaveLimit != nil {
 		c.leaveLimit()

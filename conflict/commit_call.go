@@ -85,12 +85,6 @@ func (k *commitCall) finishWith(ctx context.Context, m *member) (Committed, erro
 func (k *commitCall) finish(ctx context.Context, err error) error {
 	k.report.Err = err
 	k.report.Duration = k.c.o.Clock.Now().Sub(k.began)
-	k.c.observeSafely(ctx, k.report)
+	k.c.checker.observe(ctx, k.report)
 	return err
-}
-
-// observeSafely reports an event outside of a commit group. A panic of the observer must not cost a caller its answer.
-func (c *Committer) observeSafely(ctx context.Context, e Event) {
-	defer recoverTo(new(error))
-	c.checker.observe(ctx, e)
 }

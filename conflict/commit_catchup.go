@@ -258,7 +258,7 @@ func (g *commitGroup) checkAgainst(ctx context.Context, from int64, winners iter
 			g.answerFound(ctx, m, landed)
 			continue
 		}
-		g.c.checker.observe(ctx, m.checked(m.candidate.result(m.err), from, reading, duration))
+		g.c.checker.observe(m.within(ctx), m.checked(m.candidate.result(m.err), from, reading, duration))
 		switch {
 		case errors.Is(m.err, ErrConflict), errors.Is(m.err, ErrTransaction):
 			// Neither the conflicting winner nor any commit before it is the group's own.

@@ -246,7 +246,7 @@ func (c *Counters) requestCounts() hedge.Counts {
 // alert passes an event to the observer. Without one it logs the event, because no call returns it.
 func (c *Checker) alert(ctx context.Context, e Event) {
 	ctx = labels.WithName(ctx, c.tableName())
-	cmp.Or(c.o.Observer, Log(slog.Default())).Observe(ctx, e)
+	notify(ctx, cmp.Or(c.o.Observer, Log(slog.Default())), e)
 }
 
 // warnOfRefusal logs a request that the store has refused, and without which commits go on.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // A lentFinder is a caller's [RowFinder] for the time of its call of [GroupCommitter.Commit]. A commit group may
@@ -17,7 +18,7 @@ import (
 type lentFinder struct {
 	inner   RowFinder
 	timeout time.Duration   // of each call; 0 means none
-	lent    context.Context // ends when the caller takes the finder back
+	lent    context.Context // has the caller's values, and ends when the caller takes the finder back
 	end     context.CancelFunc
 	running *semaphore.Weighted // each call holds 1
 }
@@ -27,12 +28,12 @@ const allCalls = math.MaxInt64
 var errCallerLeft = errors.New("the caller of Commit has left")
 
 // lendFinder returns the finder that a commit group may use. budget is CommitOptions.Budget.
-func lendFinder(inner RowFinder, budget time.Duration) *lentFinder {
+func lendFinder(caller context.Context, inner RowFinder, budget time.Duration) *lentFinder {
 	f := &lentFinder{inner: inner, running: semaphore.NewWeighted(allCalls)}
 	if budget > 0 {
 		f.timeout = max(budget, minAnswerTime)
 	}
-	f.lent, f.end = context.WithCancel(context.Background())
+	f.lent, f.end = context.WithCancel(host.Detach(caller))
 	return f
 }
 
@@ -41,7 +42,7 @@ func (f *lentFinder) find(ctx context.Context, add *action.Add, wanted func(row 
 	if f.running.Acquire(f.lent, 1) != nil {
 		return 0, false, errCallerLeft
 	}
-	ctx, cancel := f.limit(ctx)
+	ctx, cancel := f.limit(host.WithValuesOf(ctx, f.lent))
 	defer cancel()
 	defer context.AfterFunc(f.lent, cancel)()
 

@@ -86,7 +86,7 @@ func NewGroupCommitter(ctx context.Context, log *deltalog.Log, o GroupOptions) (
 		c.watch.periodic = true
 	}
 	g := &GroupCommitter{c: c, o: o}
-	g.life, g.abort = context.WithCancelCause(context.Background())
+	g.life, g.abort = context.WithCancelCause(c.opened)
 	g.cleanups = cleanup.NewOwner(g.life)
 	g.claimBatcher = claims.NewBatcher(g.life, c.line, g.cleanups)
 	g.queue = gather.Queue[*member]{Begin: g.newGroup, Commit: g.commit, Clock: c.o.Clock}
@@ -128,7 +128,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	call := g.c.beginCall(txn)
 	txn = txn.detached()
 	if txn.FindRow != nil {
-		finder := lendFinder(txn.FindRow, g.c.o.Budget)
+		finder := lendFinder(ctx, txn.FindRow, g.c.o.Budget)
 		defer finder.takeBack()
 		txn.FindRow = finder.find
 	}
@@ -141,6 +141,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	if err != nil {
 		return Committed{}, call.finish(ctx, err)
 	}
+	m.caller = ctx
 	m.ticket = &ticket{ctx: ctx, done: make(chan struct{}), bytes: len(encode(m.candidate))}
 	joined := g.c.o.Clock.Now()
 	g.absence.Called(joined)
@@ -155,7 +156,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 // await queues a member, and returns nil when it has its answer. After an error, a commit group may still have the
 // member.
 func (g *GroupCommitter) await(ctx context.Context, m *member) error {
-	g.c.observeSafely(ctx, QueueChanged{By: 1})
+	g.c.checker.observe(ctx, QueueChanged{By: 1})
 	defer g.dequeued(m)
 	if !g.queue.Join(m) { // another goroutine goes on with commit
 		return ErrClosed
@@ -186,7 +187,7 @@ func (g *GroupCommitter) dequeued(members ...*member) {
 		}
 	}
 	if change.By != 0 {
-		g.c.observeSafely(g.life, change)
+		g.c.checker.observe(g.life, change)
 	}
 }
 
@@ -278,12 +279,15 @@ func (g *GroupCommitter) commit(members []*member) gather.Outcome[*member] {
 	finish := func() {}
 	for waiting := members; len(waiting) > 0; {
 		finish() // the callers of one commit group don't wait for the next
+		ctx := g.cleanups.Adopt(g.life)
 		id := waiting[0].candidate.info.TxnID()
 		if len(waiting) > 1 {
 			id = g.c.o.NewID()
+		} else {
+			ctx = waiting[0].within(ctx)
 		}
 		cg := g.c.newCommitGroup(id, waiting...)
-		finish = cg.decide(g.cleanups.Adopt(g.life))
+		finish = cg.decide(ctx)
 		took = max(took, cg.writeTime)
 		waiting = cg.postponed
 	}

@@ -9,8 +9,7 @@ func (c *Committer) sizeWinners(limit *budget.Shared) {
 		memory = limit.Table(0, 0)
 	}
 	if memory != nil && c.o.Cache == nil {
-		c.winners = NewWinnerCache(max(memory.Commits/2, 1)) // the tail keeps as much again
-		c.checker.o.Cache = c.winners
+		c.checker.o.Cache = NewWinnerCache(max(memory.Commits/2, 1)) // the tail keeps as much again
 	}
 }
 

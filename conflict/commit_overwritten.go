@@ -116,7 +116,7 @@ func (s *sparkDetector) see(c *deltalog.Commit) {
 
 // report reports an event that belongs to no call.
 func (s *sparkDetector) report(e Event) {
-	s.c.checker.alert(context.Background(), e)
+	s.c.checker.alert(s.c.opened, e)
 }
 
 // search examines the unread commits before a version, newest first. After an error, the next call examines the rest.
@@ -306,7 +306,7 @@ func newWatch(c *Committer) *overwriteWatch {
 	w := &overwriteWatch{
 		sparkDetector: sparkDetector{c: c, searching: semaphore.NewWeighted(1)}, comparing: semaphore.NewWeighted(1),
 	}
-	w.closing, w.close = context.WithCancel(context.Background())
+	w.closing, w.close = context.WithCancel(c.opened)
 	return w
 }
 
@@ -322,7 +322,7 @@ func (w *overwriteWatch) add(o *ownCommit) {
 	if w.compared.IsZero() {
 		w.compared = o.at
 		w.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+			ctx, cancel := context.WithTimeout(w.c.opened, closeTimeout)
 			defer cancel()
 			_ = w.search(ctx, o.version) // after an error, the next comparison searches again
 		})
@@ -384,7 +384,7 @@ func (w *overwriteWatch) end() {
 	}
 	w.timer = nil
 	w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(w.c.opened, closeTimeout)
 	defer cancel()
 	err := w.compare(ctx) // the search for commits by Spark may still be running
 	w.running.Wait()

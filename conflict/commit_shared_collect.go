@@ -102,7 +102,7 @@ func (c *Committer) startCollector(singles int) {
 	if s.collector != nil || (s.closed || suspended) && len(s.waiting) == 0 {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(c.opened)
 	s.collector = &collectorRun{cancel: cancel, round: make(chan struct{}), leading: singles < maxSingles}
 	k := &collector{
 		c: c, run: s.collector, pacer: &pacer{c: c},

@@ -21,7 +21,7 @@ type writeState uint8
 const (
 	// idle means that no write has taken effect, and none still can.
 	idle writeState = iota
-	// sending: the only write that can take effect is under way. A commit group stays here if the store panics.
+	// sending: the only write that can take effect is under way.
 	sending
 	// contested: the store answered that the version exists. The commit there may still be the group's own, because the
 	// store's library may have repeated a request whose first answer was lost. No request is under way.

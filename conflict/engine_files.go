@@ -63,6 +63,13 @@ func (o *openedFiles) failed(ctx context.Context, err error) error {
 	return err
 }
 
+// recoverTo treats a panic of the caller's store like its errors. Call it with defer.
+func (o *openedFiles) recoverTo(ctx context.Context, err *error) {
+	if panicked := recovered(recover()); panicked != nil {
+		*err = o.failed(ctx, panicked)
+	}
+}
+
 // takeFailure returns the first error of the caller's store since the last call, or nil.
 func (o *openedFiles) takeFailure() error {
 	if o.failure.Load() == nil { // all checks of the zero Engine share o, and shouldn't write to it
@@ -71,13 +78,14 @@ func (o *openedFiles) takeFailure() error {
 	return *o.failure.Swap(nil)
 }
 
-func (o *openedFiles) Open(ctx context.Context, name string) (logstore.File, error) {
+func (o *openedFiles) Open(ctx context.Context, name string) (_ logstore.File, err error) {
 	if o.open == nil {
 		return nil, fmt.Errorf("%s can't be read, because Engine.Open is nil", name)
 	}
 	if err := logstore.CheckName(name); err != nil { // the name comes from the log, and must not leave the table
 		return nil, err
 	}
+	defer o.recoverTo(ctx, &err)
 	f, err := o.open(ctx, name)
 	if err != nil {
 		return nil, o.failed(ctx, err)
@@ -112,8 +120,9 @@ type openedFile struct {
 	entry logstore.Entry
 }
 
-func (f *openedFile) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(p, offset)
+func (f *openedFile) ReadAt(p []byte, offset int64) (n int, err error) {
+	defer f.files.recoverTo(f.ctx, &err)
+	n, err = f.File.ReadAt(p, offset)
 	if err != nil && offset+int64(n) < f.Size() { // even io.EOF is a failure before the end
 		return n, f.files.failed(f.ctx, err)
 	}
@@ -123,7 +132,8 @@ func (f *openedFile) ReadAt(p []byte, offset int64) (int, error) {
 func (f *openedFile) Size() int64           { return f.entry.Size }
 func (f *openedFile) Entry() logstore.Entry { return f.entry }
 
-func (f *openedFile) Close() error {
+func (f *openedFile) Close() (err error) {
+	defer recoverTo(&err)
 	if closer, ok := f.File.(io.Closer); ok {
 		return closer.Close()
 	}

@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // This file lets the checks of an [Engine] read ahead, as rowcheck_prefetch.go describes. That applies only to files
 // from [OpenFrom], because a caller's own Open may not expect concurrent calls, and may have no round trips to save.
 
 // aheadKey marks the context of reads whose failure is no Conflict.Cause.
-type aheadKey struct{}
+type aheadKey struct{ host.Private }
 
 // fewMarkedFiles are read one by one. Finding out where they are, and reading them ahead, would take as long.
 const fewMarkedFiles = 2

@@ -543,6 +543,33 @@ func (f countedFile) Close() error {
 	return nil
 }
 
+// A brokenFile panics when it is read.
+type brokenFile struct{ *bytes.Reader }
+
+func (brokenFile) ReadAt([]byte, int64) (int, error) { panic("broken") }
+
+// A worker reads the deletion vector of an added file. As after an error, the conflict stays.
+func TestPanicOfAnEnginesStoreIsTheCause(t *testing.T) {
+	r := newRowTable(t)
+	winner, err := NewWinner(r.next, r.without(r.file("f", 1, 2, 4), 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	txn := r.txn("MERGE", []string{"id = 3"}, r.file("g", 3))
+	txn.ByRows = true
+	for _, open := range []func(context.Context, string) (File, error){
+		func(context.Context, string) (File, error) { panic("broken") },
+		func(context.Context, string) (File, error) {
+			return brokenFile{bytes.NewReader(make([]byte, 100))}, nil
+		},
+	} {
+		result, err := Engine{Open: open}.Check(t.Context(), txn, winner)
+		if result.Outcome != Conflicting || !isPanic(result.Conflict.Cause) {
+			t.Errorf("%s, %v", result.Outcome, err)
+		}
+	}
+}
+
 func TestEngineMergesDeletionVectors(t *testing.T) {
 	r := &rowTable{t: t, store: &storetest.Mem{}}
 	r.put(deltalog.CommitName(0), []byte(vectorProtocol+"\n"+table(propDeletionVectors+"=true")+"\n"))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // A Kind is a class of conflict, with Delta's name. It implements error, so that errors.Is(err, ConcurrentAppend)
@@ -556,8 +557,8 @@ func (t *candidate) partition(values map[string]*string) string {
 	return "[" + strings.Join(parts, ", ") + "]"
 }
 
-// A PanicError is a panic that was caught: in a function of the caller, or by a bug in this library. Its text has the
-// stack. A panic while files are skipped makes skipping fail, and nothing else.
+// A PanicError is a panic that was caught: in the caller's store or function, or by a bug in this library. Its text has
+// the stack. A panic while files are skipped makes skipping fail, and nothing else.
 type PanicError struct {
 	Value any
 	Stack string // of the goroutine that panicked
@@ -568,6 +569,15 @@ func (e *PanicError) Error() string {
 		return fmt.Sprintf("conflict: panic: %v", e.Value)
 	}
 	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
+}
+
+func init() {
+	host.PanicError = func(value any, stack string) error { return &PanicError{Value: value, Stack: stack} }
+}
+
+func isPanic(err error) bool {
+	_, ok := errors.AsType[*PanicError](err)
+	return ok
 }
 
 // recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,

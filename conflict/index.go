@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -71,7 +72,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	x.name = labels.Name(ctx)
 	// After Skip, unlike Begin, a committer checks files from before this moment even if the store's clock is wrong.
 	x.hazards.Skip(x.head.Version, x.head.Metadata, x.head.Timestamp())
-	x.polls = &gather.Reads[struct{}, pollResult]{Read: x.poll}
+	x.polls = &gather.Reads[struct{}, pollResult]{Read: x.poll, Opened: host.Detach(ctx)}
 	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
 	return x, nil
 }

@@ -89,7 +89,7 @@ func (o IndexOptions) scanReporter(log *deltalog.Log) func(context.Context, file
 		ctx = labels.WithName(ctx, logOps.State(log).Label.Name())
 		switch {
 		case o.Observer != nil:
-			o.Observer.Observe(ctx, Scanned(r))
+			notify(ctx, o.Observer, Scanned(r))
 		case r.Reason == fileindex.ReasonMemory && o.MaxBytes >= 0:
 			warning.Do(func() {
 				labels.Logger(nil, labels.Name(ctx), nil).WarnContext(ctx, "conflict: "+Scanned(r).String())

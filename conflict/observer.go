@@ -5,11 +5,18 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // An Observer receives events about checks and commits. Observe is called by many goroutines at once and must not
-// block. Events about the check against a winner are delivered when that check is over.
+// block. Events about the check against a winner are delivered when that check is over. A panic of Observe is
+// logged, and changes no result.
+//
+// The context of an event about a transaction has the values of the call that commits it, such as its span. If several
+// calls became one transaction, these are the first call's. Events about a group of transactions, or about work in the
+// background, have the values of the context with which the table or the committer was opened.
 //
 // The context names the table: pprof.Label(ctx, "deltaskip.table") returns Options.Table, or else the name in the
 // table's metadata, or else its id.
@@ -75,6 +82,20 @@ type observers []Observer
 func (o observers) Observe(ctx context.Context, e Event) {
 	for _, one := range o {
 		one.Observe(ctx, e)
+	}
+}
+
+// notify passes an event to an observer. A panic must cost neither a caller its answer, nor another observer its event.
+func notify(ctx context.Context, o Observer, e Event) {
+	if all, ok := o.(observers); ok {
+		for _, one := range all {
+			notify(ctx, one, e)
+		}
+		return
+	}
+	ctx = host.ForEvent(ctx)
+	if panicked := host.Try(func() { o.Observe(ctx, e) }); panicked != nil {
+		labels.Logger(nil, labels.Name(ctx), nil).ErrorContext(ctx, "deltaskip: an observer panicked", "err", panicked)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/rows"
@@ -43,7 +44,7 @@ func (r *Reader) Columns() []*datacolumn.Column { return r.r.Columns }
 func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err error) {
 	err = leaf.Guard(func() error {
 		wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
-		plans, err := r.r.File.Plan(context.Background(), r.r.Columns, []datacolumn.GroupRuns{wanted}, false)
+		plans, err := r.r.File.Plan(host.NoCaller, r.r.Columns, []datacolumn.GroupRuns{wanted}, false)
 		if err == nil {
 			extents = plans[0].Ranges()
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
@@ -293,7 +294,8 @@ func (c *logCleaner) addClassic(ctx context.Context, log *deltalog.Log, version 
 
 // publish makes sure that the commits up to a version are in the folder of the log, as a checkpoint requires. In a
 // catalog-managed table, an accepted commit gets there later.
-func publish(ctx context.Context, arbiter logstore.Arbiter, version int64) error {
+func publish(ctx context.Context, arbiter logstore.Arbiter, version int64) (err error) {
+	defer host.Recover(&err) // no guard stands in front of this method
 	newest, err := arbiter.Publish(ctx)
 	if err == nil && newest < version {
 		err = fmt.Errorf("the catalog has accepted version %d, but only version %d and those before it are published",

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -184,7 +185,7 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		groups, err := s.selectRows(context.Background()) // the file has its own context
+		groups, err := s.selectRows(host.NoCaller) // the file has its own context
 		may = len(groups) > 0
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -73,7 +74,7 @@ func (x *Search) open() (err error) {
 		return err
 	}
 	x.Groups = s.parquet.RowGroups()
-	groups, err := s.selectRows(context.Background()) // the file has its own context
+	groups, err := s.selectRows(host.NoCaller) // the file has its own context
 	if err != nil {
 		return err
 	}
@@ -92,7 +93,7 @@ func (x *Search) Pages(rows *Selection) (extents []Extent, read, skipped int64, 
 	var plans []*datacolumn.Plan
 	err = leaf.Guard(func() (err error) {
 		wanted := datacolumn.GroupRuns{Number: rows.Group, Runs: datacolumn.RowSet(rows.Rows).Runs()}
-		plans, err = x.s.parquet.Plan(context.Background(), x.Columns(), []datacolumn.GroupRuns{wanted}, false)
+		plans, err = x.s.parquet.Plan(host.NoCaller, x.Columns(), []datacolumn.GroupRuns{wanted}, false)
 		return err
 	})
 	if err != nil {

@@ -2,6 +2,7 @@
 // the options of a table, a committer or a checker.
 //
 // It records the metrics deltaskip.check.* and deltaskip.commit.*, and adds events to the span of the caller's context.
+// [conflict.Observer] says which context that is if calls share work.
 // To tell tables apart, give each the result of [Observer.ForTable].
 // It is a separate module, so that the main module doesn't depend on OpenTelemetry.
 package conflictotel

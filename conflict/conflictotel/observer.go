@@ -41,7 +41,8 @@ type Observer struct {
 	table string // empty unless ForTable has made the observer
 }
 
-// New returns an observer that creates its instruments with provider, such as otel.GetMeterProvider().
+// New returns an observer that creates its instruments with provider, such as otel.GetMeterProvider(). Call
+// otel.SetMeterProvider first: until then, the global provider drops the zeros with which the counters begin.
 func New(provider metric.MeterProvider) (*Observer, error) {
 	meter := provider.Meter(scope)
 	o := &Observer{}

@@ -12,6 +12,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 const (
@@ -36,7 +38,7 @@ type Owner struct {
 // NewOwner returns an owner whose cleanups are canceled when life ends.
 func NewOwner(life context.Context) *Owner { return &Owner{life: life} }
 
-type ownerKey struct{}
+type ownerKey struct{ host.Private }
 
 // Adopt returns a context whose cleanups belong to o. o may be nil.
 func (o *Owner) Adopt(ctx context.Context) context.Context {

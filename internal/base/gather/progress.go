@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // stallTime is after how long without progress a heavy read is taken to wait for a request that hangs.
@@ -16,7 +18,7 @@ type progress struct {
 	worked time.Duration
 }
 
-type progressKey struct{}
+type progressKey struct{ host.Private }
 
 // Progress notes that the read with this context has finished a step of its work.
 func Progress(ctx context.Context) {

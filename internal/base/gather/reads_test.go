@@ -101,6 +101,26 @@ func TestHangingReadDelaysLaterCallsOnlyBriefly(t *testing.T) {
 	})
 }
 
+func TestSharedReadHasNoCallersValues(t *testing.T) {
+	type key struct{}
+	synctest.Test(t, func(t *testing.T) {
+		const opener = 0
+		of := func(who int) context.Context { return context.WithValue(t.Context(), key{}, who) }
+		var seen []any
+		reads := &Reads[int, []int]{Opened: of(opener), Read: func(ctx context.Context, _ []int) ([]int, error) {
+			seen = append(seen, ctx.Value(key{}))
+			time.Sleep(time.Millisecond)
+			return nil, nil
+		}}
+		for _, wait := range []func() answer{start(of(1), reads, 1), start(of(2), reads, 2), start(of(3), reads, 3)} {
+			wait()
+		}
+		if !reflect.DeepEqual(seen, []any{1, opener}) {
+			t.Errorf("the reads have the values of %v", seen)
+		}
+	})
+}
+
 func TestPanicOfAReadReachesItsCaller(t *testing.T) {
 	reads := Reads[int, int]{Read: func(context.Context, []int) (int, error) { panic("bug") }}
 	defer func() {

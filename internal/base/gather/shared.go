@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
 
@@ -43,7 +44,7 @@ type shared struct {
 	tell    func(caller int, unknown error)
 }
 
-type sharedKey struct{}
+type sharedKey struct{ host.Private }
 
 // Share returns the context for the work of a group. It has the values of the first caller's context. It ends
 // LeaveDelay after the first of the callers' contexts, or with the last of them, or with life. [Stay] calls tell for

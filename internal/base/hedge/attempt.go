@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // An attempt is one copy of a request, and the context that the store gets for it.
@@ -31,7 +33,7 @@ type attempt struct {
 	heir atomic.Pointer[attempt]
 }
 
-type attemptKey struct{}
+type attemptKey struct{ host.Private }
 
 // Value implements [context.Context].
 func (a *attempt) Value(key any) any {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -41,8 +42,7 @@ type result[T any] struct {
 	attempt attempt
 	value   T
 	err     error
-	aborted bool // send has panicked or ended its goroutine
-	panic   any
+	aborted bool // send has ended its goroutine
 }
 
 var (
@@ -192,20 +192,15 @@ func (c *call[T]) abandoned(cause error) error {
 	if c.visible {
 		return fmt.Errorf("%s: %w: %w", c.Request, cause, logstore.ErrNotDurable)
 	}
-	if c.writes() {
-		return fmt.Errorf("%s: %w: %w", c.Request, cause, logstore.ErrOutcomeUnknown)
-	}
-	return fmt.Errorf("%s: %w", c.Request, cause)
+	return c.unanswered(cause)
 }
 
 // take reports whether a result ends the call, and with which error.
 func (c *call[T]) take(r *result[T]) (ends bool, err error) {
 	c.open--
 	switch {
-	case r.aborted && r.panic != nil:
-		panic(r.panic) // in the caller's goroutine, as without this package
 	case r.aborted:
-		runtime.Goexit()
+		runtime.Goexit() // in the caller's goroutine, as without this package
 	case len(c.copies) == 1:
 		return true, r.err
 	case r.attempt.withdrawn && (c.lasting || !isResponse(r.err) && !errors.Is(r.err, logstore.ErrNotDurable)):
@@ -264,7 +259,6 @@ func (c *call[T]) takeWriteError(failed error) (ends bool, err error) {
 func (c *call[T]) run(r *result[T]) {
 	a := &r.attempt
 	defer func() {
-		r.panic = recover()
 		a.returned.Store(true)
 		if !c.deliver(r) {
 			defer c.sender.orphans.done()
@@ -272,7 +266,10 @@ func (c *call[T]) run(r *result[T]) {
 		}
 	}()
 	began := time.Now()
-	r.value, r.err = c.send(a)
+	if panicked := host.Try(func() { r.value, r.err = c.send(a) }); panicked != nil {
+		a.cancel() // no result is left to do so
+		r.err = c.unanswered(panicked)
+	}
 	a.instant = time.Since(began)-a.pauses < instant
 	r.aborted = false
 }

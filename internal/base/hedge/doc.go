@@ -22,4 +22,5 @@
 //  6. A guarded store and its files have the optional interfaces by which callers choose what to do.
 //  7. Slow is not dead. A transfer that may be moving has until its caller's deadline. Without one, it gets more time
 //     while the store responds. Its hedges and retries are withdrawn unless they win soon.
+//  8. A panic of the store is an error with the store's stack. For a write, invariant 3 applies.
 package hedge

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -85,6 +86,7 @@ func (g *guard) open(ctx context.Context, r Request, open opener) (*file, []byte
 		}
 		f := &file{File: inner, guard: g, name: r.Name, ctx: ctx, innerCtx: a.Context, cancel: a.cancel}
 		f.entry = inner.Entry()
+		f.size = inner.Size()
 		f.near = logstore.Near(inner)
 		f.users.Store(1)
 		return opened{f, tail}, nil
@@ -109,6 +111,7 @@ type file struct {
 	innerCtx context.Context    // of the inner file
 	cancel   context.CancelFunc // ends innerCtx
 	entry    logstore.Entry
+	size     int64
 	near     bool
 	closed   atomic.Bool
 	users    atomic.Int64 // running reads, and one until Close
@@ -157,6 +160,9 @@ func (f *file) public() logstore.File {
 // Entry implements [logstore.File].
 func (f *file) Entry() logstore.Entry { return f.entry }
 
+// Size implements [logstore.File].
+func (f *file) Size() int64 { return f.size }
+
 // Near is for [logstore.Near].
 func (f *file) Near() bool { return f.near }
 
@@ -165,6 +171,7 @@ func (f *file) KeptBytes() int64 { return KeptBytes(f.File) }
 
 // KeptBytes returns the size of a file that its store has read whole, and 0 for other files.
 func KeptBytes(f logstore.File) int64 {
+	defer host.Recover(new(error)) // the size is only an estimate
 	if whole, ok := f.(interface{ KeptBytes() int64 }); ok {
 		return whole.KeptBytes()
 	}
@@ -173,6 +180,7 @@ func KeptBytes(f logstore.File) int64 {
 
 // ReadNear fills p if that takes no request, and reports whether it did.
 func (f *file) ReadNear(p []byte, offset int64) bool {
+	defer host.Recover(new(error)) // the caller then makes its own read
 	if cached, ok := f.File.(interface{ ReadNear([]byte, int64) bool }); ok {
 		return cached.ReadNear(p, offset)
 	}
@@ -202,7 +210,8 @@ func (f *file) use() bool {
 	}
 }
 
-func (f *file) release() error {
+func (f *file) release() (err error) {
+	defer host.Recover(&err)
 	if f.users.Add(-1) > 0 {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -119,7 +120,7 @@ func (l *listing) next(ctx context.Context) ([]logstore.Entry, error) {
 			return old.resume(a)
 		}
 		fresh := &cursor{origin: a}
-		fresh.next, fresh.stop = iter.Pull2(l.begin(a, after))
+		fresh.next, fresh.stop = iter.Pull2(l.recovering(l.begin(a, after)))
 		return fresh.take(a)
 	}
 	b, err := c.await(ctx, c.start(ctx, &l.guard.sender, r))
@@ -129,6 +130,15 @@ func (l *listing) next(ctx context.Context) ([]logstore.Entry, error) {
 	l.cursor = b.cursor
 	l.taken += len(b.entries)
 	return b.entries, err
+}
+
+// recovering ends a listing with an error if it panics. [iter.Pull2] would pass the panic on without its stack.
+func (l *listing) recovering(listed entries) entries {
+	return func(yield func(logstore.Entry, error) bool) {
+		if panicked := host.Try(func() { listed(yield) }); panicked != nil {
+			yield(logstore.Entry{}, Request{Kind: Listing, Name: l.name}.unanswered(panicked))
+		}
+	}
 }
 
 // resume takes a portion for a later copy than the one that has begun the listing.

@@ -3,6 +3,8 @@ package hedge
 import (
 	"sync"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // orphans are the goroutines that no call waits for: abandoned copies, and the clean-ups after them.
@@ -59,7 +61,4 @@ func (o *orphans) wait(deadline time.Time) {
 }
 
 // quietly calls code of the store while no caller is there to get its panic.
-func quietly(f func()) {
-	defer func() { _ = recover() }()
-	f()
-}
+func quietly(f func()) { _ = host.Try(f) }

@@ -6,27 +6,30 @@ import (
 	"io/fs"
 
 	"github.com/deltaskip/deltaskip/internal/base/bytepool"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // ReadAt implements [io.ReaderAt].
-func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+func (f *file) ReadAt(p []byte, offset int64) (n int, err error) {
 	if f.near {
+		defer host.Recover(&err)
 		return f.File.ReadAt(p, offset)
 	}
 	return f.readAt(f.ctx, p, offset)
 }
 
 // ReadAtUntil is like ReadAt, but also fails once ctx is done, even if the inner file can't cancel the read.
-func (f *file) ReadAtUntil(ctx context.Context, p []byte, offset int64) (int, error) {
+func (f *file) ReadAtUntil(ctx context.Context, p []byte, offset int64) (n int, err error) {
 	if f.near {
+		defer host.Recover(&err)
 		return f.File.ReadAt(p, offset)
 	}
 	both, cancel := context.WithCancel(f.ctx)
 	defer cancel()
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
-	n, err := f.readAt(both, p, offset)
+	n, err = f.readAt(both, p, offset)
 	if err != nil && ctx.Err() != nil { // it may be a deadline, which both reports as a cancellation
 		err = fmt.Errorf("reading %s: %w", f.name, ctx.Err())
 	}
@@ -55,9 +58,10 @@ func (f *file) readAhead(ctx context.Context, offset int64, size int) (filled, e
 }
 
 // ReadAtContext implements [logstore.ContextReaderAt].
-func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, error) {
+func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (n int, err error) {
 	if r.f.near || guarded(ctx) {
-		return r.f.File.(logstore.ContextReaderAt).ReadAtContext(ctx, p, offset)
+		defer host.Recover(&err)
+		return r.f.File.(logstore.ContextReaderAt).ReadAtContext(host.OrValuesOf(ctx, r.f.ctx), p, offset)
 	}
 	buffer, n, err := r.ReadPooled(ctx, offset, len(p))
 	filled{buffer, n}.moveTo(p)
@@ -78,13 +82,14 @@ func (f *file) readExactly(ctx context.Context, offset int64, size int) (filled,
 		got.n, err = f.File.(logstore.ContextReaderAt).ReadAtContext(a, *got.buffer, offset)
 		return got, err
 	})
-	return c.do(ctx, &f.guard.sender, f.request(Reading, int64(size)))
+	return c.do(host.OrValuesOf(ctx, f.ctx), &f.guard.sender, f.request(Reading, int64(size)))
 }
 
 // ReadEarly implements [logstore.EarlyReader].
-func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error {
+func (r earlyReader) ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) (err error) {
 	if r.f.near || guarded(ctx) {
-		return r.f.File.(logstore.EarlyReader).ReadEarly(ctx, offset, n, memory)
+		defer host.Recover(&err)
+		return r.f.File.(logstore.EarlyReader).ReadEarly(host.OrValuesOf(ctx, r.f.ctx), offset, n, memory)
 	}
 	var p []byte
 	buffer, err := r.ReadEarlyPooled(ctx, offset, n, func() (err error) {
@@ -131,7 +136,7 @@ func (f *file) readEarly(ctx context.Context, offset, n int64, admit func() erro
 		})
 		return got, err
 	})
-	return c.do(ctx, &f.guard.sender, f.request(Reading, n))
+	return c.do(host.OrValuesOf(ctx, f.ctx), &f.guard.sender, f.request(Reading, n))
 }
 
 // filled is the result of a read.

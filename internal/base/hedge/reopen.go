@@ -37,7 +37,8 @@ func (f *file) reopen(ctx context.Context) bool {
 	if f.successor.Load() != nil {
 		return true
 	}
-	old := f.File.Entry()
+	var old logstore.Entry
+	quietly(func() { old = f.File.Entry() })
 	if old.ETag == "" || ctx.Err() != nil || !f.use() {
 		return false
 	}

@@ -2,6 +2,7 @@ package hedge
 
 import (
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/deltaskip/deltaskip/logstore"
@@ -56,6 +57,14 @@ var verbs = [kinds]string{
 func (r Request) String() string { return verbs[r.Kind] + " " + r.Name }
 
 func (r Request) writes() bool { return r.Kind >= Writing }
+
+// unanswered returns the error of a request that has ended without a response. A write may have taken effect.
+func (r Request) unanswered(cause error) error {
+	if r.writes() {
+		return fmt.Errorf("%s: %w: %w", r, cause, logstore.ErrOutcomeUnknown)
+	}
+	return fmt.Errorf("%s: %w", r, cause)
+}
 
 // reads reports whether the request is a GET or a HEAD.
 func (r Request) reads() bool { return r.Kind >= Getting && r.Kind <= ReadingAhead && !r.uncounted }

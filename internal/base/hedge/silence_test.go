@@ -279,19 +279,6 @@ func TestListingGoesOnWhereItStalled(t *testing.T) {
 	}
 }
 
-func TestPanicReachesTheCaller(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.next(func(context.Context, func() error) error { panic("of the store") })
-		defer func() {
-			if v := recover(); v != "of the store" {
-				t.Errorf("recovered %v", v)
-			}
-		}()
-		_ = r.Delete(t.Context(), "f")
-	})
-}
-
 // Invariant 6.
 func TestOptionalInterfacesAreKept(t *testing.T) {
 	has := func(s logstore.Store) (found [5]bool) {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -192,7 +193,8 @@ func (g *guard) public() logstore.Store {
 func (g *guard) Unwrap() logstore.Store { return g.inner }
 
 // Close closes the store behind the guard, if that is an [io.Closer].
-func (g *guard) Close() error {
+func (g *guard) Close() (err error) {
+	defer host.Recover(&err)
 	if c, ok := g.inner.(io.Closer); ok {
 		return c.Close()
 	}
@@ -200,7 +202,19 @@ func (g *guard) Close() error {
 }
 
 // Resolver implements [logstore.Linker].
-func (g *guard) Resolver() func(name string) (string, error) { return logstore.ResolverOf(g.inner) }
+func (g *guard) Resolver() func(name string) (string, error) {
+	var resolve func(string) (string, error)
+	if panicked := host.Try(func() { resolve = logstore.ResolverOf(g.inner) }); panicked != nil {
+		return func(string) (string, error) { return "", panicked }
+	}
+	if resolve == nil {
+		return nil
+	}
+	return func(name string) (_ string, err error) {
+		defer host.Recover(&err)
+		return resolve(name)
+	}
+}
 
 // Get implements [logstore.Store].
 func (g *guard) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {

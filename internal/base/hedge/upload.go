@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -99,10 +100,10 @@ func (u *upload) public() logstore.Upload {
 
 func (u *upload) Write(p []byte) (written int, err error) {
 	for {
+		size := u.bufferSize()
 		if err := u.failure(); err != nil {
 			return written, err
 		}
-		size := u.bufferSize()
 		n := min(len(p)-written, size-len(u.buffer))
 		if needed := len(u.buffer) + n; needed > cap(u.buffer) { // append would copy a large buffer many times
 			u.buffer = append(make([]byte, 0, min(2*needed, size)), u.buffer...)
@@ -122,7 +123,9 @@ func (u *upload) bufferSize() int {
 		return uploadBuffer
 	}
 	if inner, ok := u.inner.(interface{ FirstPartBytes() int }); ok {
-		return max(inner.FirstPartBytes(), len(u.buffer)) // a lower limit may have made the part smaller
+		var part int
+		u.direct(func() { part = inner.FirstPartBytes() })
+		return max(part, len(u.buffer)) // a lower limit may have made the part smaller
 	}
 	return firstPart
 }
@@ -193,6 +196,9 @@ func (u *upload) commit(put func(context.Context, string, []byte) error, commit 
 		return put(Frozen(u.ctx), u.name, data)
 	}
 	r := Request{Kind: Writing, Name: u.name, Bytes: int64(len(data)) + u.unsent()}
+	if u.err != nil { // unsent has called the store
+		return u.err
+	}
 	return u.use(r, func() error {
 		if _, err := u.inner.Write(data); err != nil {
 			return err
@@ -203,8 +209,8 @@ func (u *upload) commit(put func(context.Context, string, []byte) error, commit 
 
 // unsent returns how much of what it has got the store may still have to send.
 func (u *upload) unsent() int64 {
-	if inner, ok := u.inner.(logstore.PartUpload); ok {
-		return min(u.sent, int64(inner.Held()))
+	if _, parts := u.inner.(logstore.PartUpload); parts {
+		return min(u.sent, int64(u.heldByStore()))
 	}
 	return u.sent
 }
@@ -238,29 +244,35 @@ func (u *upload) end(abort func() error) error {
 	return u.guard.cleanUp(u.ctx, Request{Kind: Uploading, Name: u.name}, cleanUp)
 }
 
-// usable reports whether the caller's goroutine may call the inner upload.
-func (u *upload) usable() bool { return u.lost == nil && !u.ended }
+// direct calls a method of the inner upload that makes no request, unless the upload has ended or is still in use.
+// Such a method returns no error, so its panic fails the upload.
+func (u *upload) direct(call func()) {
+	if u.lost != nil || u.ended {
+		return
+	}
+	if panicked := host.Try(call); panicked != nil {
+		u.err = fmt.Errorf("writing %s: %w", u.name, panicked)
+	}
+}
 
 // Held returns how many bytes wait in memory.
-func (u *upload) Held() int {
-	if inner, ok := u.inner.(interface{ Held() int }); ok && u.usable() {
-		return cap(u.buffer) + inner.Held()
+func (u *upload) Held() int { return cap(u.buffer) + u.heldByStore() }
+
+func (u *upload) heldByStore() (bytes int) {
+	if inner, ok := u.inner.(interface{ Held() int }); ok {
+		u.direct(func() { bytes = inner.Held() })
 	}
-	return cap(u.buffer)
+	return bytes
 }
 
 // Limit implements [logstore.PartUpload].
 func (p partUpload) Limit(bytes int64) {
-	if p.u.usable() {
-		p.u.inner.(logstore.PartUpload).Limit(bytes - uploadBuffer)
-	}
+	p.u.direct(func() { p.u.inner.(logstore.PartUpload).Limit(bytes - uploadBuffer) })
 }
 
 // Unconditional implements [logstore.PartUpload].
 func (p partUpload) Unconditional() {
-	if p.u.usable() {
-		p.u.inner.(logstore.PartUpload).Unconditional()
-	}
+	p.u.direct(p.u.inner.(logstore.PartUpload).Unconditional)
 }
 
 // Abort implements [logstore.PartUpload].

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"path"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/naming"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-type frozenKey struct{}
+type frozenKey struct{ host.Private }
 
 // Frozen returns a context for a write whose data will never be changed, not even after the write has returned. Other
 // data is copied, because an abandoned request may still read it.
@@ -24,7 +25,7 @@ func freeze(ctx context.Context, data []byte) []byte {
 	return bytes.Clone(data)
 }
 
-type harmlessKey struct{}
+type harmlessKey struct{ host.Private }
 
 // Harmless returns a context for writes and deletions that do no harm if they take effect again later. They are
 // retried if they get no response.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"sync"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // errExited keeps a source that calls runtime.Goexit from looking complete.
@@ -13,6 +15,7 @@ var errExited = errors.New("the source ended its goroutine before its last item"
 // Map calls f for every item of source, in up to workers goroutines. source runs in its own goroutine. The context of
 // source and f is canceled when the loop over the results ends. If the loop ends early, Map passes the remaining
 // results to drop, which may be nil. f may get a context that is already canceled, and should then return soon.
+// A panic of source or f is an error, so callers must check for errors even if neither returns one.
 //
 // errgroup.Group would not do: it returns the error that occurs first, and this needs the first in the order of source,
 // after all results before it. Which error a caller sees must not depend on scheduling.
@@ -23,6 +26,11 @@ func Map[In, Out any](
 	type result struct {
 		out Out
 		err error
+	}
+	apply := func(ctx context.Context, in In) (r result) {
+		defer host.Recover(&r.err)
+		r.out, r.err = f(ctx, in)
+		return r
 	}
 	return func(yield func(Out, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -37,12 +45,13 @@ func Map[In, Out any](
 			defer close(window)
 			crew := crew{running: &running, vacant: workers, tasks: make(chan func())}
 			defer close(crew.tasks)
-			returned := false
+			failure := errExited
 			defer func() {
-				if !returned {
-					next() <- result{err: errExited}
+				if failure != nil {
+					next() <- result{err: failure}
 				}
 			}()
+			defer host.Recover(&failure)
 			for in, err := range source(ctx) {
 				r := next()
 				if err != nil {
@@ -50,14 +59,13 @@ func Map[In, Out any](
 					break
 				}
 				crew.do(func() {
-					out, err := f(ctx, in)
-					r <- result{out, err}
+					r <- apply(ctx, in)
 				})
 				if ctx.Err() != nil {
 					break
 				}
 			}
-			returned = true
+			failure = nil
 		})
 		defer func() {
 			cancel()

@@ -5,9 +5,27 @@ import (
 	"errors"
 	"iter"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 )
+
+func TestPanicIsAnError(t *testing.T) {
+	same := func(_ context.Context, i int) (int, error) { return i, nil }
+	broken := func(context.Context, int) (int, error) { panic("a bug") }
+	brokenSource := func(context.Context) iter.Seq2[int, error] { panic("a bug") }
+	for name, results := range map[string]iter.Seq2[int, error]{
+		"worker": Map(t.Context(), 2, count(5), broken, nil),
+		"source": Map(t.Context(), 2, brokenSource, same, nil),
+	} {
+		var last error
+		for _, last = range results {
+		}
+		if last == nil || !strings.Contains(last.Error(), "a bug") {
+			t.Errorf("%s: %v", name, last)
+		}
+	}
+}
 
 func count(n int) func(context.Context) iter.Seq2[int, error] {
 	return func(context.Context) iter.Seq2[int, error] {

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
@@ -63,10 +64,13 @@ func (l *Line) ForCommit() *Claim {
 }
 
 // A claimKey has a line, because work may run under the claims of several tables. Without one, it means the innermost.
-type claimKey struct{ line *Line }
+type claimKey struct {
+	host.Private
+	line *Line
+}
 
 func claimIn(ctx context.Context, l *Line) *Claim {
-	c, _ := ctx.Value(claimKey{l}).(*Claim)
+	c, _ := ctx.Value(claimKey{line: l}).(*Claim)
 	return c
 }
 
@@ -75,7 +79,7 @@ func (l *Line) RunsUnderClaim(ctx context.Context) bool { return claimIn(ctx, l)
 
 // within returns the context of work that runs under the claim.
 func (c *Claim) within(ctx context.Context) context.Context {
-	return context.WithValue(context.WithValue(ctx, claimKey{c.line}, c), claimKey{}, c)
+	return context.WithValue(context.WithValue(ctx, claimKey{line: c.line}, c), claimKey{}, c)
 }
 
 // Exclusive returns the turns of work that may conflict with any commit, and the context for its commits. Work that

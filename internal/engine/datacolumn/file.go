@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -52,7 +53,7 @@ const roundTripBytes = 64 << 20
 // MaxReadAhead returns how many bytes of a row group in a remote file are requested early by default.
 func MaxReadAhead(work *budget.Work) int64 { return min(work.Share(), roundTripBytes) }
 
-type readAheadKey struct{}
+type readAheadKey struct{ host.Private }
 
 // LimitReadAhead returns a context whose plans and decoders read ahead by at most the given bytes, in place of
 // [MaxReadAhead]. The limit travels in a context because the calls in between are public, and know no budget.

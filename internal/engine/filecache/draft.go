@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // A Draft is a file that a transaction names, but no version yet. If the transaction fails, its writer may use the name
@@ -19,7 +21,7 @@ type Draft struct {
 	committed bool
 }
 
-type draftKey struct{}
+type draftKey struct{ host.Private }
 
 // Reading returns the context with which to read the file. For a nil Draft, it returns ctx.
 func (d *Draft) Reading(ctx context.Context) context.Context {

@@ -74,10 +74,10 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		untold: map[int64]ledger.Fingerprint{},
 	}
 	g.refs.Store(1)
-	g.overflow = newPasses(g.readOverflow)
+	g.overflow = newPasses(x.life, g.readOverflow)
 	g.selectedAt.Store(parts.Version)
 	if parts.Checkpoint != nil {
-		g.stored = newStored(parts.Checkpoint, x.o.Stats, g.limit)
+		g.stored = newStored(x.life, parts.Checkpoint, x.o.Stats, g.limit)
 	}
 	return g
 }

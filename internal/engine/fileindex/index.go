@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
@@ -58,7 +59,7 @@ type Index struct {
 // New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
 	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: &logOps.State(log).Backlog}
-	x.life, x.end = context.WithCancel(context.WithoutCancel(ctx))
+	x.life, x.end = context.WithCancel(host.Detach(ctx))
 	x.handle = o.Memory.Shared().Handle(budget.Files, x.evict)
 	x.addHandle = o.Memory.Shared().Handle(budget.Rows, x.evictAdds)
 	return x

@@ -15,8 +15,8 @@ type passes struct {
 // failures has the errors that concern single selections of a pass, such as those of their programs.
 type failures map[*selection]error
 
-func newPasses(pass func(context.Context, []*selection) (failures, error)) *passes {
-	return &passes{reads: gather.Reads[*selection, failures]{Read: pass, Heavy: true}}
+func newPasses(opened context.Context, pass func(context.Context, []*selection) (failures, error)) *passes {
+	return &passes{reads: gather.Reads[*selection, failures]{Read: pass, Opened: opened, Heavy: true}}
 }
 
 // join lets the next pass work on a selection. After an error, the pass may still be using it.

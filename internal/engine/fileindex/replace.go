@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // A condition says when a generation is replaced.
@@ -100,7 +101,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 	if old == nil { // otherwise the head's listing may be the one that has become wrong
 		head = x.o.Head()
 	}
-	reading, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	reading, cancel := context.WithCancel(host.Detach(x.life)) // later callers read these files, too
 	stop := context.AfterFunc(ctx, cancel)
 	parts, err := tailOps.PartsAfterHead(x.log, reading, head)
 	if !stop() {

@@ -47,14 +47,16 @@ type source struct {
 	adds       colstats.AddSource
 }
 
-func newStored(c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
+func newStored(opened context.Context, c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
 	s := &stored{checkpoint: c, stats: stats}
-	s.streams = newPasses(s.stream)
+	s.streams = newPasses(opened, s.stream)
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch
+	s.fewAdds.Opened = opened
 	s.manyAdds.Read = s.fetch
+	s.manyAdds.Opened = opened
 	return s
 }
 

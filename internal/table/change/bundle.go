@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -273,6 +274,7 @@ func (b *bundle) write(ctx context.Context) (err error) {
 		x.result.Version = txn.ReadVersion
 		return nil
 	}
+	ctx = host.OnBehalfOf(ctx, b.members[0].ctx) // the bundle's first call may have been sent back
 	if x.work, err = b.work(ctx); err != nil {
 		return err
 	}

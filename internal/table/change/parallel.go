@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -78,7 +79,7 @@ type callMemory struct {
 }
 
 // memoryKey finds the callMemory in a context. The signature of [Work].Find has no other place for it.
-type memoryKey struct{}
+type memoryKey struct{ host.Private }
 
 func memoryOf(ctx context.Context) callMemory {
 	memory, _ := ctx.Value(memoryKey{}).(callMemory)

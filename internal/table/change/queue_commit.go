@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -135,7 +136,7 @@ func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split 
 	target := q.target.within(budgetOf(calls))
 	target.group = run
 	ctx, stop := q.share(calls, run)
-	answers, err := commitAll(ctx, target, calls)
+	answers, err := commitAll(host.Shared(ctx, q.target.table.Life, len(calls)), target, calls)
 	interrupted := ctx.Err() != nil
 	stop()
 	q.preparing = cmp.Or(run.preparing, q.preparing)

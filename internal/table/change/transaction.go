@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
 
@@ -27,7 +28,8 @@ type transaction struct {
 	number    int64 // older transactions have smaller ones
 	o         Options
 	f         func(*Tx) error
-	statement *statement // nil unless the call is a Delete or an Update
+	statement *statement      // nil unless the call is a Delete or an Update
+	caller    context.Context // has the values for its events, also while a bundle works for it
 
 	// While the call is in the queue, only bundles change these.
 	now       txState
@@ -53,6 +55,7 @@ func (s *Transactor) newTransaction(o Options, f func(*Tx) error) *transaction {
 
 // carryOut takes steps until one has the final answer. transaction_state.go has the picture.
 func (t *transaction) carryOut(ctx context.Context) (Result, error) {
+	t.caller = ctx
 	defer t.replaceLast(nil)
 	defer t.releaseRows()
 	if !mayShare(t.o, t.o.Actions) || t.o.Budget < 0 { // the caller wants the engine's first conflict
@@ -226,7 +229,7 @@ func (t *transaction) lose(ctx context.Context, reason *conflict.Conflict) {
 	t.on(overtaken)
 	t.conflicts = append(t.conflicts, reason)
 	t.budget.Lose()
-	t.state.ObserveConflict(ctx, t.tx.snapshot.Txn.ReadVersion+1, reason)
+	t.state.ObserveConflict(host.OnBehalfOf(ctx, t.caller), t.tx.snapshot.Txn.ReadVersion+1, reason)
 }
 
 // giveUp returns the answer of a transaction that has spent its budget.

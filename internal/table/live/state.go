@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -79,7 +80,9 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
 	s.table.Name = o.Commit.Table
-	s.table.Life, s.abort = context.WithCancel(context.WithoutCancel(ctx))
+	s.table.Life, s.abort = context.WithCancel(host.Detach(ctx))
+	s.polls.Opened = s.table.Life
+	s.Lookups.Opened = s.table.Life
 	s.table.open, s.markClosed = context.WithCancel(context.Background())
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
@@ -237,7 +240,7 @@ func (s *State) observe(ctx context.Context, e conflict.Event) {
 		return
 	}
 	s.Report(guard.Call(func() error {
-		o.Observe(labels.WithName(ctx, s.reporter.table.Name()), e)
+		o.Observe(labels.WithName(host.ForEvent(ctx), s.reporter.table.Name()), e)
 		return nil
 	}))
 }

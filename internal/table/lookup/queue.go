@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
@@ -44,7 +45,7 @@ type Call struct {
 	Search keys.SearchOptions
 	Reader Reader
 
-	ctx   context.Context // its values go with the group's requests
+	ctx   context.Context // of its caller
 	taken chan struct{}   // closed when the call has its group
 	group *group
 	found Found // only the group uses it until group.done is closed
@@ -67,6 +68,8 @@ func (c *Call) fits(other *Call) bool {
 
 // A Queue has the lookups of an open table. The zero value is ready, and is safe for concurrent use.
 type Queue struct {
+	Opened context.Context // has the values for the requests that calls share; may be nil
+
 	underWay atomic.Int64
 
 	setUp   sync.Once
@@ -147,7 +150,7 @@ func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 	freeLane := sync.OnceFunc(func() { <-q.lanes })
 	overdue := time.AfterFunc(laneTime, freeLane)
 	go func() {
-		g.err = guard.Call(func() error { return g.run(ctx) })
+		g.err = guard.Call(func() error { return g.run(host.Shared(ctx, q.Opened, len(calls))) })
 		cancel()
 		overdue.Stop()
 		freeLane()

@@ -11,4 +11,5 @@
 //  3. The next call works, and Close returns in its stated time.
 //
 // group_test.go does the same for the members of a conflict.GroupCommitter, in one process and in two.
+// host_test.go plays the calls on a store that panics, or that needs the values of its contexts.
 package silence

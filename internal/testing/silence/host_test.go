@@ -1,0 +1,217 @@
+package silence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+type tenantKey struct{}
+
+func withTenant(ctx context.Context, tenant any) context.Context {
+	return context.WithValue(ctx, tenantKey{}, tenant)
+}
+
+// A hostStore is a program's own store, which runs some code around each request.
+type hostStore struct {
+	*storetest.FaultyStore
+	around around
+}
+
+type around func(ctx context.Context, c storetest.Call, do func() error) error
+
+func newHostStore(files logstore.Store, around around) *hostStore {
+	return &hostStore{around: around, FaultyStore: storetest.Faulty(files, func(c storetest.Call) storetest.Fault {
+		return func(ctx context.Context, do func() error) error {
+			time.Sleep(trip)
+			return around(ctx, c, do)
+		}
+	})}
+}
+
+func (s *hostStore) Walk(ctx context.Context, skip func(string) bool) iter.Seq2[logstore.Entry, error] {
+	return func(yield func(logstore.Entry, error) bool) {
+		_ = s.around(ctx, storetest.Call{Op: storetest.List}, func() error {
+			s.Unwrap().(logstore.Walker).Walk(ctx, skip)(yield)
+			return nil
+		})
+	}
+}
+
+func (s *hostStore) Open(ctx context.Context, name string) (logstore.File, error) {
+	f, err := s.FaultyStore.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return hostFile{f, s.around}, nil
+}
+
+type hostFile struct {
+	logstore.File
+	around around
+}
+
+func (f hostFile) ReadAtContext(ctx context.Context, p []byte, offset int64) (n int, err error) {
+	err = f.around(ctx, storetest.Call{Op: storetest.ReadAt, Name: f.Entry().Name}, func() (err error) {
+		n, err = f.ReadAt(p, offset)
+		return err
+	})
+	return n, err
+}
+
+func bugOfTheStore() { panic("a bug") }
+
+// hostStage returns a stage whose store demands a tenant, and panics where the case would leave it silent.
+func hostStage(t *testing.T, f *Fixture, c Case) Stage {
+	s := stageFor(f, c)
+	s.Deadline = time.Minute // with a deadline, the call may fail
+	s.Troubled = newHostStore(s.Healthy, func(ctx context.Context, request storetest.Call, do func() error) error {
+		if ctx.Value(tenantKey{}) == nil {
+			t.Errorf("%s %s has no tenant", request.Op, request.Name)
+		}
+		fate := s.Trouble.Meet(string(request.Op))
+		if fate.Swallowed {
+			bugOfTheStore()
+		}
+		if fate.AnswerLost {
+			defer bugOfTheStore()
+		}
+		return do()
+	})
+	return s
+}
+
+// tracingPanics returns a call whose error must lead to the store's bug.
+func tracingPanics(t *testing.T, call Call) Call {
+	do := call.do
+	call.do = func(ctx context.Context, r *run) (string, error) {
+		answer, err := do(ctx, r)
+		if err != nil && !strings.Contains(err.Error(), "bugOfTheStore") {
+			t.Errorf("the error lacks the stack: %v", err)
+		}
+		return answer, err
+	}
+	return call
+}
+
+// A request panics before or after it has taken effect. All requests have the program's values.
+func TestEveryCallInAHost(t *testing.T) {
+	random := rand.New(rand.NewPCG(*seed, 2))
+	for _, call := range allcases.Sample(3, Calls) {
+		t.Run(call.Name, func(t *testing.T) {
+			var fixture *Fixture
+			var want Outcome
+			var cases []Case
+			inBubble(t, Case{}, func(ctx context.Context) (err error) {
+				if fixture, err = NewFixture(ctx, call); err != nil {
+					return err
+				}
+				stage := hostStage(t, fixture, Case{})
+				want, err = stage.Rehearse(withTenant(ctx, "a"), call)
+				cases = stage.Trouble.Cases()
+				return err
+			})
+			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind == Late || c.Kind == Outage })
+			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
+			for _, c := range cases[:allcases.Share(2, len(cases))] {
+				inBubble(t, c, func(ctx context.Context) error {
+					return hostStage(t, fixture, c).Play(withTenant(ctx, "a"), tracingPanics(t, call), want)
+				})
+			}
+		})
+	}
+}
+
+func TestPanicDuringACommitIsAnUnknownOutcome(t *testing.T) {
+	inBubble(t, Case{}, func(ctx context.Context) error {
+		store := newHostStore(new(storetest.Mem), func(_ context.Context, c storetest.Call, do func() error) error {
+			if c.Op == storetest.PutIfAbsent && strings.HasSuffix(c.Name, "01.json") {
+				defer bugOfTheStore()
+			}
+			return do()
+		})
+		table, err := deltaskip.CreateFor[Row](ctx, store, deltaskip.Definition{}, quiet)
+		if err != nil {
+			return err
+		}
+		defer table.Close()
+		_, err = appendOne(ctx, table)
+		if _, ok := errors.AsType[*conflict.PanicError](err); !ok || !errors.Is(err, deltaskip.ErrOutcomeUnknown) {
+			return fmt.Errorf("the error is %v", err)
+		}
+		return nil
+	})
+}
+
+type observerFunc func(context.Context, conflict.Event)
+
+func (o observerFunc) Observe(ctx context.Context, e conflict.Event) { o(ctx, e) }
+
+// Several callers increment one row, so most of them lose within a bundle that works for all.
+func TestCallersThatShareWorkKeepTheirValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		conflicts := map[any]int{}
+		writers := map[any]int{}
+		o := quiet
+		o.Commit.Observer = observerFunc(func(ctx context.Context, e conflict.Event) {
+			mu.Lock()
+			defer mu.Unlock()
+			if checked, ok := e.(conflict.Checked); ok && checked.Conflict != nil {
+				conflicts[ctx.Value(tenantKey{})]++
+			}
+		})
+		store := newHostStore(new(storetest.Mem), func(ctx context.Context, c storetest.Call, do func() error) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if c.Op == storetest.PutIfAbsent && strings.HasSuffix(c.Name, ".parquet") {
+				writers[ctx.Value(tenantKey{})]++
+			}
+			return do()
+		})
+		opening, cancel := context.WithCancel(withTenant(t.Context(), "open"))
+		table, err := deltaskip.CreateFor[Row](opening, store, deltaskip.Definition{}, o)
+		cancel()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := table.Upsert(withTenant(t.Context(), "alone"), batch(rows(0, 2)...), "id"); err != nil {
+			t.Error(err)
+		}
+		var losses [6]int
+		var calls sync.WaitGroup
+		for caller := range losses {
+			calls.Go(func() {
+				result, err := increment(withTenant(t.Context(), caller), table)
+				if err != nil {
+					t.Error(err)
+				}
+				losses[caller] = len(result.Conflicts)
+			})
+		}
+		calls.Wait()
+		table.Close()
+		for caller, lost := range losses {
+			if conflicts[caller] != lost {
+				t.Errorf("caller %d has lost %d times, and has %d events", caller, lost, conflicts[caller])
+			}
+		}
+		if len(conflicts) == 0 || writers["alone"] == 0 || writers["open"] == 0 {
+			t.Errorf("conflicts by tenant: %v; data files: %v", conflicts, writers)
+		}
+	})
+}
