@@ -72,30 +72,27 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	if err != nil {
 		return nil, nil, errtext.Errorf("deltalog: %w", err)
 	}
-	hash := xxh3.Hash(data)
-	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(hash))
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
-	if err == nil {
-		c.hash = hash
-		l.recordWriter(c)
+	if err != nil { // an invalid text may have overwritten a commit, too
+		l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(xxh3.Hash(data)))
+		return nil, nil, err
 	}
-	return c, batch, err
+	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(c.hash))
+	l.recordWriter(c)
+	return c, batch, nil
 }
 
 // ParseCommit parses a commit that is in memory, such as one that this program has just written. The result refers to
 // data. Large commits are parsed on all processors.
 func ParseCommit(version int64, entry logstore.Entry, data []byte) (*Commit, error) {
 	c, _, err := parseCommit(version, entry, data, 0, nil)
-	if err == nil {
-		c.hash = xxh3.Hash(data)
-	}
 	return c, err
 }
 
 func parseCommit(
 	version int64, entry logstore.Entry, data []byte, maxActionBytes int, demand Demand,
 ) (c *Commit, batch *colstats.Batch, err error) {
-	c = &Commit{Version: version, Entry: entry}
+	c = &Commit{Version: version, Entry: entry, hash: xxh3.Hash(data)}
 	parse := func(_ context.Context, data []byte) (parsedLines, error) {
 		return parsePiece(data, maxActionBytes, nil), nil
 	}

@@ -9,7 +9,7 @@ import (
 // cacheBytes limits the commits that a snapshot keeps in memory. It is enough for about 3,000 adds of 32 columns.
 const cacheBytes = 8 << 20
 
-// smallCacheBytes replaces cacheBytes for a snapshot with LowMemory in an object store, where each read has a price.
+// smallCacheBytes replaces cacheBytes for a snapshot with LowMemory in a remote store, where each read has a price.
 const smallCacheBytes = 1 << 20
 
 // A commitCache has the text of commits that a replay has read, so that scans need not request them again. Only the

@@ -48,7 +48,8 @@ func TestScansRequestOnlyUncachedCommits(t *testing.T) {
 		{name: "small and large commits", store: &storetest.Mem{}, adds: []int{1, 200, 5}},
 		{name: "Next shares the limit", store: &storetest.Mem{}, adds: []int{450, 450, 1}, reads: 1},
 		{name: "a long tail", store: &storetest.Mem{}, adds: []int{1, 1200, 1200, 1200, 1}, reads: 5},
-		{name: "LowMemory", store: &storetest.Mem{}, adds: []int{1, 1}, lowMemory: true, reads: 2},
+		{name: "LowMemory", store: &storetest.Mem{}, adds: []int{1, 200}, lowMemory: true, reads: 1},
+		{name: "LowMemory on a disk", store: likeLocal{&storetest.Mem{}}, adds: []int{1, 1}, lowMemory: true, reads: 2},
 		{name: "large local files", store: local, adds: []int{1, 70, 1, 5}, reads: 2},
 	}) {
 		t.Run(tt.name, func(t *testing.T) {

@@ -65,6 +65,7 @@ func (l *Log) recordCommits(ctx context.Context, ls *listing) error {
 func (l *Log) settle(ctx context.Context, ls *listing, c CommitFile) error {
 	_, hasText := l.state.Ledger.Doubts(c.Version, c.Entry)
 	if hasText {
+		// This takes one request. readFingerprint would take several for a large commit.
 		text, entry, err := l.store.Get(ctx, c.Entry.Name, l.o.MaxCommitBytes)
 		if err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 )
 
 // A replay records which file actions in the commits of a segment are still valid, because no later action replaced
@@ -50,7 +50,7 @@ func (l *Log) newReplay(lowMemory bool) *replay {
 	}
 	if !lowMemory {
 		r.cache.room = cacheBytes
-	} else if _, remote := l.store.(logstore.TailOpener); remote {
+	} else if storekind.IsRemote(l.store) {
 		r.cache.room = smallCacheBytes
 	}
 	return r

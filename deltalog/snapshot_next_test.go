@@ -283,6 +283,11 @@ func TestNextChoosesTheCheckpointOfANewSnapshot(t *testing.T) {
 	}
 }
 
+// likeLocal passes for a local folder, of which a snapshot with LowMemory caches no commit.
+type likeLocal struct{ logstore.Store }
+
+func (likeLocal) Unwrap() logstore.Store { return new(logstore.Local) }
+
 // Invariant 8.
 func TestSnapshotReadsNoCommitOfAnotherTable(t *testing.T) {
 	for _, files := range []int{1, 6000} { // a large commit is streamed
@@ -293,7 +298,7 @@ func TestSnapshotReadsNoCommitOfAnotherTable(t *testing.T) {
 			return lines
 		}
 		mem := newTable(t, nil, commit("old"))
-		s := snapshot(t, mem, deltalog.SnapshotOptions{LowMemory: true})
+		s := snapshot(t, likeLocal{mem}, deltalog.SnapshotOptions{LowMemory: true})
 		put(t, mem, deltalog.CommitName(1), commit("old")...)
 		if got, err := paths(s.Adds(t.Context())); len(got) != files {
 			t.Errorf("a copy of the commit has %d of %d files: %v", len(got), files, err)
