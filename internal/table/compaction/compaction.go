@@ -135,6 +135,7 @@ type compactor struct {
 	lightOnly bool            // it leaves files alone that would make a group heavy
 	taken     map[string]bool // the paths of files that another compactor of the process is merging
 	excluded  *exclusions
+	refused   atomic.Bool   // see isRefused
 	newest    *action.Add   // see noteNewest
 	heavyTime time.Duration // that heavy groups took
 
@@ -367,6 +368,9 @@ func (c *compactor) checkWhere() error {
 
 // mergeAndCommit merges some groups, and commits the result.
 func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err error) {
+	if err := c.table.TestStore(ctx); err != nil { // a read-only role fails here, before it reads any file
+		return err
+	}
 	defer func() {
 		if !errors.Is(err, conflict.ErrOutcomeUnknown) {
 			c.discard(ctx, groups) // those that weren't committed
@@ -388,6 +392,10 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	workers.SetLimit(c.o.Workers)
 	for _, g := range groups {
 		workers.Go(func() error {
+			if c.isRefused(merging, g) {
+				g.failed = true
+				return nil
+			}
 			err := guard.Call(func() error { return merge(merging, g) })
 			g.failed = err != nil && c.exclude(merging, g, err)
 			if g.failed { // the other groups go on

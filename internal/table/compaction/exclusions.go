@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 )
 
@@ -112,10 +115,36 @@ func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
 	case c.findUnreadable(ctx, g):
 		return true
 	case refusal.Is(err):
-		const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
-		c.excluded.add(partition, 0, errtext.Errorf(text, g.sources[0].Path, err))
+		c.excludeRefused(g, err)
 		return true
 	}
+	return false
+}
+
+func (c *compactor) excludeRefused(g *group, err error) {
+	const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
+	c.excluded.add(subject{partition: partitionKey(g.sources[0])}, 0, errtext.Errorf(text, g.sources[0].Path, err))
+	c.refused.Store(true)
+}
+
+// isRefused excludes a group's partition if the store refuses an empty file in it. A merge would find that out only
+// after reading its sources. The test begins after a refused partition, and ends with the first one that isn't.
+func (c *compactor) isRefused(ctx context.Context, g *group) bool {
+	if !c.refused.Load() {
+		return false
+	}
+	source, _ := action.FileName(g.sources[0].Path) // files from outside the table are merged into its root
+	dir, _ := path.Split(source)
+	// It is named like a data file, so that the same permissions apply, and a vacuum deletes it if it stays.
+	name := filename.New(c.txn.Metadata.ID, dir, 0)
+	store := c.table.Source.Table
+	err := store.Put(ctx, name, nil)
+	if refusal.Is(err) {
+		c.excludeRefused(g, err)
+		return true
+	}
+	c.refused.Store(false)
+	cleanup.Run(ctx, func(ctx context.Context) { _ = store.Delete(ctx, name) })
 	return false
 }
 

@@ -2,6 +2,7 @@ package compaction_test
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -95,6 +96,59 @@ func TestARefusalCostsCompactionOnlyWhatWasRefused(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Invariant 8.
+func TestCompactionReadsLittleOfWhatItMayNotWrite(t *testing.T) {
+	const partitions, filesEach = 20, 2
+	for _, c := range []struct {
+		denied       string // a part of the names that can't be written
+		read, merged int    // partitions
+		tests        int64  // of a partition that passes
+	}{
+		{denied: ""},
+		{denied: "_delta_log"},
+		{denied: ".parquet", read: 1},
+		{denied: "part=0", read: 11, merged: 10, tests: 1},
+		{denied: "part=05", read: 20, merged: 19, tests: 1},
+		{denied: "nothing", read: 20, merged: 20},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			mem := &storetest.Mem{}
+			owner := createKeyed(t, mem, "", "Part")
+			rows := namedItems(0, partitions)
+			for i := range rows {
+				rows[i].Part = fmt.Sprintf("%02d", i)
+			}
+			for range filesEach {
+				must(deltaskip.AppendRows(t.Context(), owner, rows))
+			}
+			var tests atomic.Int64
+			store := storetest.Faulty(mem, func(call storetest.Call) storetest.Fault {
+				switch {
+				case !strings.Contains(call.Name, c.denied):
+					if call.Op == storetest.Delete && strings.HasSuffix(call.Name, ".parquet") {
+						tests.Add(1)
+					}
+				case call.Op == storetest.Put || call.Op == storetest.PutIfAbsent:
+					return storetest.Fail(logstore.ErrDenied)
+				}
+				return nil
+			})
+			table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{}))
+			defer table.Close()
+			read := 0
+			o := deltaskip.CompactOptions{Workers: 1, Progress: func(deltaskip.CompactProgress) { read++ }}
+			_, err := table.Compact(t.Context(), o)
+			if errors.Is(err, logstore.ErrDenied) != (c.merged < partitions) {
+				t.Errorf("%+v: %v", c, err)
+			}
+			merged := partitions*filesEach - len(filesOf(t, table))
+			if read > c.read*filesEach || merged != c.merged || tests.Load() != c.tests {
+				t.Errorf("%+v: read %d files, merged %d partitions, tested %d", c, read, merged, tests.Load())
+			}
+		})
 	}
 }
 

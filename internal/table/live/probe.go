@@ -22,6 +22,14 @@ func (s *State) newCommitter(ctx context.Context, o conflict.GroupOptions) (*con
 	return conflict.NewGroupCommitter(ctx, s.log, o)
 }
 
+// TestStore returns an error if each commit would fail the test of the store. After one pass, it costs no request.
+func (t *Table) TestStore(ctx context.Context) error {
+	if s, ok := t.versions.(*State); ok {
+		return s.testStore(ctx)
+	}
+	return nil // a committer has passed the test when it was made
+}
+
 // testStore repeats the test of the store if it has not passed yet.
 func (s *State) testStore(ctx context.Context) error {
 	if s.untested.Load() == nil {
