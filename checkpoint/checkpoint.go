@@ -46,7 +46,8 @@ type Checkpoint struct {
 	tombstones []*tombstoneSidecar
 	store      logstore.Store
 
-	withFiles bool // made by Open, so that callers may read the files
+	withFiles bool      // made by Open, so that callers may read the files
+	life      *lifetime // nil unless it was made by Open
 	closed    atomic.Bool
 
 	bytes atomic.Int64 // memory of text and files
@@ -82,27 +83,37 @@ type parquetFile struct {
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
 // It reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
 // The sidecars in which [Write] keeps tombstones are only opened by the calls that read them.
-// Canceling ctx also stops the reads of all later calls. The caller closes the result.
-func Open(ctx context.Context, store logstore.Store, names []string, o Options) (_ *Checkpoint, err error) {
-	store = hedge.Store(store)
-	c, err := openTop(ctx, store, names, o)
-	defer func() {
-		if err != nil {
-			c.Close() // err explains more than an error from Close
-		}
-	}()
+//
+// Once Open has returned, canceling ctx doesn't affect the checkpoint. The caller closes the result.
+func Open(ctx context.Context, store logstore.Store, names []string, o Options) (*Checkpoint, error) {
+	life, detach := newLifetime(ctx)
+	c, err := openTop(life, hedge.Store(store), names, o)
+	c.life = life
+	if err == nil {
+		err = c.openSidecars(ctx, names)
+	}
+	if !detach() {
+		err = fmt.Errorf("checkpoint: %w", ctx.Err())
+	}
 	if err != nil {
+		c.Close() // err explains more than an error from Close
 		return nil, err
 	}
+	life.endWith(c)
+	return c, nil
+}
+
+// openSidecars opens the sidecars that may have adds. names are those of the top-level files.
+func (c *Checkpoint) openSidecars(ctx context.Context, names []string) error {
 	var sidecars []string
 	known := map[string]bool{}
 	for line, err := range c.lines(ctx, c.top, []string{"sidecar"}, nil) {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		sidecar, name, err := parseSidecar(line)
 		if err != nil {
-			return nil, &Error{File: names[0], RowGroup: -1, Err: err}
+			return &Error{File: names[0], RowGroup: -1, Err: err}
 		}
 		switch {
 		case known[name]: // its adds would count twice
@@ -113,7 +124,7 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 			}
 		}
 		if err != nil {
-			return nil, &Error{File: names[0], RowGroup: -1, Err: err}
+			return &Error{File: names[0], RowGroup: -1, Err: err}
 		}
 		known[name] = true
 		if t := parseTombstoneSidecar(name, sidecar); t != nil {
@@ -123,9 +134,9 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 		}
 	}
 	c.withFiles = true
-	files, err := c.openFiles(ctx, store, sidecars)
+	files, err := c.openFiles(c.life, c.store, sidecars)
 	c.files = append(c.files[:len(c.files):len(c.files)], files...)
-	return c, err
+	return err
 }
 
 // openTop opens the top-level files. Even with an error it returns the files that it has opened.
@@ -257,6 +268,7 @@ func (c *Checkpoint) Close() error {
 	if c.closed.Swap(true) {
 		return nil
 	}
+	defer c.life.end()
 	// The lists of files stay. Without them, a read would find an empty checkpoint.
 	var errs []error
 	for _, p := range c.files {
@@ -459,7 +471,7 @@ func (c *Checkpoint) groupRows(
 	ctx context.Context, g *actionGroup, read func(*rowReader) (more bool, err error),
 ) (more bool, err error) {
 	defer g.close()
-	g.open(c.o)
+	g.open(ctx, c.o)
 	rows := g.file.GroupRows(g.group)
 	for row, polled := int64(0), int64(0); row < rows; row++ {
 		if row >= polled {

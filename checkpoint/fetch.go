@@ -172,7 +172,7 @@ func (t *fetchTask) read(ctx context.Context) (err error) {
 	defer recovered(t.file.name, &err)
 	r := newSeeker(t.plan)
 	defer r.close()
-	file := t.file.with(t.pages.held)
+	file := t.file.with(beginCall(ctx), t.pages.held)
 	rows := slices.Compact(t.rows())
 	chunks, err := t.locate(file.File, t.plan.chunks, rows[len(rows)-1]+1)
 	if err != nil {

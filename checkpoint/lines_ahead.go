@@ -52,8 +52,8 @@ func (g *actionGroup) planStreams(w *ahead.Window, size int64) (short []ahead.Ra
 }
 
 // open opens the columns of all readers. All streams start here, so their first requests share a round trip.
-func (g *actionGroup) open(o Options) {
-	held := g.file.with(g.held)
+func (g *actionGroup) open(ctx context.Context, o Options) {
+	held := g.file.with(beginCall(ctx), g.held)
 	for _, r := range g.readers {
 		for _, c := range r.cursors() {
 			file := held
@@ -90,10 +90,10 @@ func (c *cursor) chunkRange() ahead.Range {
 	return ahead.Range{Offset: c.chunk.Offset, Bytes: c.chunk.Bytes}
 }
 
-// with returns the file, but uses what was read ahead. held may be nil.
-func (p *parquetFile) with(held *ahead.Buffer) *parquetFile {
+// with returns the file for a call, and uses what was read ahead. held may be nil.
+func (p *parquetFile) with(c *call, held *ahead.Buffer) *parquetFile {
 	if held == nil {
-		return p
+		return p.during(c)
 	}
 	with := *p
 	with.File = p.Through(held)

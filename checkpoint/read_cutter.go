@@ -118,7 +118,7 @@ func (k *cutter) leftScan() *Scan {
 	if k.left == nil {
 		k.left = &Scan{
 			Layout: k.s.Left.Layout, Stats: k.s.Stats, Seen: k.s.Seen, Report: k.s.Report,
-			c: k.s.c, memory: k.s.memory,
+			c: k.s.c, call: k.s.call, memory: k.s.memory,
 		}
 		if k.left.Layout == nil {
 			k.left.Layout = &colstats.Layout{Table: k.s.Layout.Table}

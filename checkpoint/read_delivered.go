@@ -64,6 +64,7 @@ func (c *Checkpoint) track(s *Scan, f storedadds.Fields) func(context.Context, f
 func (c *Checkpoint) eachDelivered(ctx context.Context, d *delivered, visit func(path, deletionVector []byte)) error {
 	var mu sync.Mutex
 	s := &Scan{Layout: &colstats.Layout{}, Report: new(Report), c: c, memory: c.o.Allocator}
+	s.call = beginCall(ctx)
 	s.Stats.Allocator = c.o.Allocator
 	s.Seen = func(path, vector []byte) bool {
 		mu.Lock()

@@ -1,10 +1,10 @@
 package checkpoint
 
 import (
+	"context"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -19,6 +19,7 @@ type rowGroup struct {
 // most a bit for each row.
 type lateLines struct {
 	rowGroup
+	call    *call
 	at      places
 	decoded []*action.Add     // nil unless all fields were announced
 	files   []storedadds.File // nil unless the fields for readers were announced
@@ -29,7 +30,7 @@ var _ storedadds.Source = (*lateLines)(nil)
 // Lines implements [colstats.LateLines].
 func (l *lateLines) Lines(adds []int) ([][]byte, error) {
 	s := l.Select(adds)
-	return s.ReadAll(host.NoCaller, []storedadds.Selection{s})
+	return s.ReadAll(l.Context(), []storedadds.Selection{s})
 }
 
 // Release implements [colstats.LateLines].
@@ -37,6 +38,9 @@ func (l *lateLines) Release() {}
 
 // Bytes implements [storedadds.Source].
 func (l *lateLines) Bytes() int64 { return int64(unsafe.Sizeof(*l)) + 8*int64(len(l.at.marked)) }
+
+// Context implements [storedadds.Source].
+func (l *lateLines) Context() context.Context { return l.call.context() }
 
 // Select implements [storedadds.Source].
 func (l *lateLines) Select(adds []int) storedadds.Selection {

@@ -199,7 +199,9 @@ func (p *piece) batchOf(s *selection, pathPages *ahead.Partial) *colstats.Batch 
 		files.Path = s.paths
 	}
 	if p.scan.Stats.Lines {
-		files.LateLines = &lateLines{rowGroup: p.group.id(), at: s.at, decoded: s.adds, files: s.files}
+		files.LateLines = &lateLines{
+			rowGroup: p.group.id(), call: p.scan.call, at: s.at, decoded: s.adds, files: s.files,
+		}
 	}
 	return batchOps.WithFiles(s.batch, &files)
 }

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -133,8 +132,9 @@ const (
 
 // read reads the paths of n rows or fewer.
 func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
+	call := l.g.scan.call
 	if l.col == nil {
-		p := l.g.file
+		p := l.g.file.during(call)
 		l.chunk = l.g.chunk(l.g.path)
 		if how == fromChunkStart || lacksPages(l.chunk, l.batchEnd()) {
 			l.chunk.Forget()
@@ -145,7 +145,7 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 			}
 		}
 		if p.remote != nil {
-			l.col = p.File.Through(l.pages).Column(l.chunk, l.o.Allocator)
+			l.col = p.File.Through(ahead.Until(l.pages, call.context)).Column(l.chunk, l.o.Allocator)
 		} else {
 			l.col = p.Column(l.chunk, l.o.Allocator)
 		}
@@ -159,7 +159,7 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 			to = l.batchEnd()
 		}
 		for _, r := range l.chunk.Ranges(nil, row, to) {
-			if err := loadPages(host.NoCaller, l.pages, r); err != nil {
+			if err := loadPages(call.context(), l.pages, r); err != nil {
 				return nil, err
 			}
 		}

@@ -290,7 +290,7 @@ func (g *groupPlan) locate() error {
 	for _, n := range g.reads() {
 		c := &g.chunks[g.slots[n]]
 		if c.Bytes > wholeChunk && n.Rep == 0 {
-			if err := g.file.Locate(c); err != nil {
+			if err := g.file.during(g.scan.call).Locate(c); err != nil {
 				return g.file.fail(g.group, n, err)
 			}
 			if g.file.remote == nil && hasUnknownPages(*c) {

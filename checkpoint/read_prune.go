@@ -62,7 +62,7 @@ func (p *parquetFile) prunePages(s *Scan, g *groupPlan) ([]region, []uint64, err
 		if !c.Paged() || !g.complete(n) && c.Nulls < 0 { // the footer's null count confirms those of the pages
 			continue
 		}
-		list, err := p.Pages(&c)
+		list, err := p.during(s.call).Pages(&c)
 		if err != nil {
 			return nil, nil, p.fail(g.group, n, err)
 		}

@@ -164,7 +164,7 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 }
 
 // file returns the file of a piece, with what was read ahead for the current step.
-func (p *piece) file() *parquetFile { return p.group.file.with(p.pages.held) }
+func (p *piece) file() *parquetFile { return p.group.file.with(p.scan.call, p.pages.held) }
 
 // bytes returns how much memory the selections of a piece take between two steps.
 func (p *piece) bytes() (n int64) {

@@ -46,6 +46,7 @@ type Scan struct {
 	Delivered *Delivered
 
 	c          *Checkpoint
+	call       *call
 	delivered  *delivered        // records what was yielded or given to Left; may be nil
 	fields     storedadds.Fields // of the adds that survive
 	memory     memory.Allocator  // recycles the memory of batches
@@ -139,7 +140,7 @@ func (p *piece) dropSelections() {
 
 // Batches yields the adds that a scan selects, in checkpoint order. A batch is valid only until the next iteration;
 // call Retain to keep it. If the caller stops early, all reading stops before Batches returns. Iteration stops at the
-// first error.
+// first error. Until the loop ends, ctx also bounds what batches read on demand.
 func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Batch, error] {
 	if s.Stats.Allocator == nil {
 		s.Stats.Allocator = c.o.Allocator
@@ -166,7 +167,10 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	return whileOpen(c, func(yield func(*colstats.Batch, error) bool) {
 		pool := recycle.Inheriting(c.o.Allocator, 16<<20)
 		defer pool.Close()
+		s := s // retained batches of an earlier loop still use theirs
 		s.memory = pool
+		s.call = beginCall(ctx)
+		defer s.call.end()
 		caller := ctx
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()

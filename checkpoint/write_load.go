@@ -109,7 +109,9 @@ func (l *loader) load(ctx context.Context, b *block, held *ahead.Buffer) error {
 	b.buffer = l.buffer(to-from, g.weight())
 	var file io.ReaderAt = g.file.r
 	if g.file.remote != nil {
-		file = g.file.remote
+		call := beginCall(ctx)
+		defer call.end()
+		file = ahead.Until(g.file.remote, call.context)
 	}
 	if held != nil {
 		file = held

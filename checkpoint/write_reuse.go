@@ -198,13 +198,13 @@ func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, e
 	}
 	b := &block{reused: reused}
 	if !w.verifies(g.file) { // only then has keyGroups read anything ahead
-		return reused, w.findObsolete(b, g)
+		return reused, w.findObsolete(ctx, b, g)
 	}
 	defer w.reuse.loader.recycle(b)
 	if err := w.reuse.loader.load(ctx, b, nil); err != nil {
 		return nil, g.file.fail(g.group, nil, err)
 	}
-	return reused, w.findObsolete(b, &actionGroup{file: b.loaded, group: g.group, readers: g.readers})
+	return reused, w.findObsolete(ctx, b, &actionGroup{file: b.loaded, group: g.group, readers: g.readers})
 }
 
 // loadReused loads the row group of a block, and finds its obsolete rows, as far as that is still to do.
@@ -221,17 +221,17 @@ func (w *writer) loadReused(ctx context.Context, b *block) (err error) {
 	if err != nil {
 		return err
 	}
-	err = w.findObsolete(b, &actionGroup{file: b.loaded, group: g.group, readers: []*rowReader{r}})
+	err = w.findObsolete(ctx, b, &actionGroup{file: b.loaded, group: g.group, readers: []*rowReader{r}})
 	b.rows = g.kept
 	return err
 }
 
 // findObsolete marks the rows of a block that a later commit has replaced, and the tombstones that have expired.
 // It also fills b.keys.
-func (w *writer) findObsolete(b *block, keys *actionGroup) error {
+func (w *writer) findObsolete(ctx context.Context, b *block, keys *actionGroup) error {
 	reused := b.reused
 	defer keys.close()
-	keys.open(w.s.Previous.o)
+	keys.open(ctx, w.s.Previous.o)
 	r := keys.readers[0]
 	rows := int(keys.file.GroupRows(keys.group))
 	for row := range rows {

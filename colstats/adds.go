@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -20,7 +19,11 @@ func (b *Batch) Lines(rows []int) ([][]byte, error) {
 	if b.lines == nil {
 		return nil, ErrNoLines
 	}
-	return ReadAdds(host.NoCaller, []Selection{b.Adds().Select(rows)})
+	ctx := context.Background()
+	if stored, ok := b.lines.(storedadds.Source); ok {
+		ctx = stored.Context()
+	}
+	return ReadAdds(ctx, []Selection{b.Adds().Select(rows)})
 }
 
 // An AddSource provides the whole adds of a batch, without keeping its facts in memory. It is safe for concurrent use,

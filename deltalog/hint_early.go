@@ -15,7 +15,7 @@ import (
 // That saves a round trip if the listing confirms the hint. A nil earlyOpen has opened nothing.
 type earlyOpen[T io.Closer] struct {
 	names  []string
-	cancel context.CancelFunc // ends all reads of the files
+	cancel context.CancelFunc // ends the context that opens the files
 	opened chan struct{}      // closed when value and err are set
 	value  T
 	err    error
@@ -38,7 +38,7 @@ func (e *earlyOpen[T]) has(names ...string) bool {
 	return e != nil && !e.taken && slices.Equal(names, e.names)
 }
 
-// take waits for the files and hands them over. On success, the caller must call release after closing them.
+// take waits for the files and hands them over. On success, the caller must call release to end their context.
 func (e *earlyOpen[T]) take() (value T, release context.CancelFunc, err error) {
 	<-e.opened
 	e.taken = true
@@ -69,16 +69,16 @@ func (l *Log) openCheckpointEarly(ctx context.Context, h hint) *earlyOpen[*check
 	})
 }
 
-// openCheckpoint opens a checkpoint, or takes over the one that has been opened early. On success, the caller must call
-// release after closing the checkpoint.
+// openCheckpoint opens a checkpoint, or takes over the one that has been opened early.
 func (l *Log) openCheckpoint(
 	ctx context.Context, names []string, hinted *earlyOpen[*checkpoint.Checkpoint],
-) (_ *checkpoint.Checkpoint, release context.CancelFunc, _ error) {
-	if hinted.has(names...) {
-		return hinted.take()
+) (*checkpoint.Checkpoint, error) {
+	if !hinted.has(names...) {
+		return checkpoint.Open(ctx, l.store, names, l.o.Checkpoint)
 	}
-	c, err := checkpoint.Open(ctx, l.store, names, l.o.Checkpoint)
-	return c, func() {}, err
+	c, release, err := hinted.take()
+	release() // a checkpoint outlives the context that opened it
+	return c, err
 }
 
 // earlyCommitActions is the number of actions from which a checkpoint's own commit may well exceed smallCommit. It

@@ -24,23 +24,19 @@ type Parts struct {
 	// NewestCheckpoint is the version of the newest checkpoint, even if it is unusable, or -1.
 	NewestCheckpoint int64
 
-	release context.CancelFunc // frees the checkpoint's context
 	ledgerView
 }
 
-// Close closes the checkpoint, if there is one, and frees its context.
+// Close closes the checkpoint, if there is one.
 func (p *Parts) Close() error {
-	if p.release != nil {
-		defer p.release()
-	}
 	if p.Checkpoint == nil {
 		return nil
 	}
 	return p.Checkpoint.Close()
 }
 
-// Parts opens the newest checkpoint, and lists the commits after it. Canceling ctx also stops all later reads of the
-// checkpoint. The caller closes the result, or closes its checkpoint and cancels ctx.
+// Parts opens the newest checkpoint, and lists the commits after it. Once it has returned, canceling ctx doesn't affect
+// the checkpoint. The caller closes the result, or its checkpoint.
 func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 	h := l.hint(ctx)
 	hinted := l.openCheckpointEarly(ctx, h)
@@ -80,7 +76,7 @@ func (l *Log) parts(ctx context.Context, seg *segment, hinted *earlyOpen[*checkp
 		return p, nil
 	}
 	var err error
-	if p.Checkpoint, p.release, err = l.openCheckpoint(ctx, seg.checkpoint.names, hinted); err != nil {
+	if p.Checkpoint, err = l.openCheckpoint(ctx, seg.checkpoint.names, hinted); err != nil {
 		return nil, errtext.Errorf("deltalog: %w", err)
 	}
 	if p.Metadata, err = metadataOf(ctx, p.Checkpoint, seg.checkpoint.names[0]); err != nil {

@@ -59,7 +59,9 @@ func (l *Log) newSnapshot() *Snapshot {
 }
 
 // Snapshot reads the table's state at a version. If a checkpoint is damaged or incomplete, Snapshot tries older
-// checkpoints and the commits themselves. So do later reads: see [Snapshot.WithFallback]. The caller closes the result.
+// checkpoints and the commits themselves. So do later reads: see [Snapshot.WithFallback].
+//
+// Once Snapshot has returned, canceling ctx doesn't affect the result. The caller closes it.
 func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error) {
 	version := o.Version
 	if !o.Time.IsZero() {
@@ -196,11 +198,11 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 	if len(set.names) == 0 {
 		return nil
 	}
-	opened, release, err := s.log.openCheckpoint(ctx, set.names, hinted)
+	opened, err := s.log.openCheckpoint(ctx, set.names, hinted)
 	if err != nil {
 		return errtext.Errorf("deltalog: %w", err)
 	}
-	s.checkpoint = &openCheckpoint{Checkpoint: opened, opened: ctx, release: release, users: 1}
+	s.checkpoint = &openCheckpoint{Checkpoint: opened, users: 1}
 	s.close = sync.OnceValue(s.checkpoint.end)
 	for text, err := range s.checkpoint.Actions(ctx) {
 		if err != nil {

@@ -98,25 +98,9 @@ func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot,
 	if spare := s.fallback.snapshot.Load(); spare != nil {
 		return spare, nil
 	}
-	// The fallback outlives this call, so ctx only bounds the opening.
-	lasting, cancel := context.WithCancel(s.checkpoint.opened)
-	stop := context.AfterFunc(ctx, cancel)
-	spare, err := s.rebuild(lasting, s.Version, damaged)
-	if !stop() {
-		if err == nil {
-			spare.Close()
-		}
-		return nil, ctx.Err()
-	}
+	spare, err := s.rebuild(ctx, s.Version, damaged)
 	if err != nil {
-		cancel()
 		return nil, err
-	}
-	if spare.checkpoint == nil {
-		cancel()
-	} else {
-		spare.checkpoint.opened = s.checkpoint.opened // a further fallback may outlive this one
-		spare.checkpoint.release = cancel
 	}
 	s.fallback.snapshot.Store(spare)
 	return spare, nil

@@ -18,7 +18,7 @@ const relisted = 256
 // Next returns the newest snapshot, with the same content as one from [Log.Snapshot]. Usually it reads only the commits
 // since s, and shares the open checkpoint with s. It starts over if the table has been replaced, if there is a newer
 // checkpoint, or if the checkpoint of s has been rewritten or deleted. Both snapshots are independent, and the caller
-// closes both. But canceling the context with which the checkpoint was opened stops the reads of both.
+// closes both.
 func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
 	if spare := s.fallback.snapshot.Load(); spare != nil {
 		return spare.Next(ctx)
@@ -122,11 +122,9 @@ func (l *Log) sameCheckpointsBefore(ctx context.Context, seg *segment, version i
 // An openCheckpoint is a checkpoint that several snapshots use. The last one closes it.
 type openCheckpoint struct {
 	*checkpoint.Checkpoint
-	opened  context.Context    // bounds all reads
-	release context.CancelFunc // frees the checkpoint's own context
-	failed  atomic.Bool        // a read has failed, maybe because a file was replaced after it had been opened
-	mu      sync.Mutex
-	users   int
+	failed atomic.Bool // a read has failed, maybe because a file was replaced after it had been opened
+	mu     sync.Mutex
+	users  int
 
 	// These are the checkpoint's own, which later commits may have replaced. They are nil if it lacks them.
 	protocol *action.Protocol
@@ -140,7 +138,7 @@ func (c *openCheckpoint) use() (end func() error, ok bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.users == 0 || c.opened.Err() != nil || c.failed.Load() {
+	if c.users == 0 || c.failed.Load() {
 		return nil, false
 	}
 	c.users++
@@ -154,6 +152,5 @@ func (c *openCheckpoint) end() error {
 	if c.users > 0 {
 		return nil
 	}
-	defer c.release()
 	return c.Close()
 }

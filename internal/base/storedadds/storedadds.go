@@ -35,6 +35,8 @@ func (a Adds) Stored() Source {
 type Source interface {
 	// Bytes returns how much memory the source keeps.
 	Bytes() int64
+	// Context returns the context for a read whose caller passes none: that of the scan, until the scan has ended.
+	Context() context.Context
 	// Select returns the places of the adds in some rows of the batch. The rows ascend.
 	Select(rows []int) Selection
 	// Decoded returns the add in a row if the scan has decoded [AllFields], and otherwise nil.

@@ -1,7 +1,6 @@
 package fileindex
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -39,8 +38,8 @@ type generation struct {
 
 	searchedLineBytes atomic.Int64 // view.appliedLineBytes when the generation was built, or a selection last ended
 
-	cancel context.CancelFunc // ends reads of the checkpoint
-	refs   atomic.Int64       // the last one closes the checkpoint
+	detach func() bool  // keeps the end of the index from closing the checkpoint
+	refs   atomic.Int64 // the last one closes the checkpoint
 
 	catchingUp gather.Relay // held while commits are read
 	stale      bool         // a bridge has failed, so later callers need not try; protected by catchingUp
@@ -61,7 +60,7 @@ type generation struct {
 func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p.Commits)) }
 
 // newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
-func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) *generation {
+func (x *Index) newGeneration(parts *deltalog.Parts, detach func() bool) *generation {
 	g := &generation{
 		log:    x.log,
 		limit:  x.room(),
@@ -69,7 +68,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, cancel context.CancelFunc) 
 		newest: parts.NewestCheckpoint,
 		recent: newRecent(x.log, parts, x.o.Stats),
 		basis:  ledger.BasisOf(parts),
-		cancel: cancel,
+		detach: detach,
 		early:  map[int64]*deltalog.Commit{},
 		untold: map[int64]ledger.Fingerprint{},
 	}
@@ -87,7 +86,7 @@ func (g *generation) release() {
 	if g == nil || g.refs.Add(-1) > 0 {
 		return
 	}
-	g.cancel()
+	g.detach()
 	if g.stored != nil {
 		g.stored.checkpoint.Close() // only read: nothing is lost when closing fails
 	}

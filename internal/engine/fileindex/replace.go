@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -102,23 +103,14 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 		head = x.o.Head()
 	}
 	reading, cancel := context.WithCancel(host.Detach(x.life)) // later callers read these files, too
-	stop := context.AfterFunc(ctx, cancel)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
 	parts, err := tailOps.PartsAfterHead(x.log, reading, head)
-	if !stop() {
-		if err == nil {
-			parts.Close() // only read: nothing is lost when closing fails
-		}
-		err = ctx.Err()
-	}
 	if err != nil {
-		cancel()
-		return nil, nil, err
+		return nil, nil, cmp.Or(ctx.Err(), err)
 	}
-	detach := context.AfterFunc(x.life, cancel)
-	g := x.newGeneration(parts, func() {
-		detach()
-		cancel()
-	})
+	closing := &deltalog.Parts{Checkpoint: parts.Checkpoint} // the list of commits need not stay in memory
+	g := x.newGeneration(parts, context.AfterFunc(x.life, func() { closing.Close() }))
 	g.gaps.Store(gaps)
 	if g.stored != nil {
 		g.stored.expectFetches(began)

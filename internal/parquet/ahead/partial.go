@@ -14,7 +14,8 @@ type Partial struct {
 	// KeptBytes, unless it is nil, grows by the size of each range that is kept. Set it before the first use.
 	KeptBytes *atomic.Int64
 
-	file io.ReaderAt
+	file  io.ReaderAt
+	until func() context.Context // see Until; may be nil
 
 	mu   sync.RWMutex
 	kept []kept
@@ -27,6 +28,11 @@ type kept struct {
 
 // NewPartial returns a reader of a file of which nothing is in memory yet.
 func NewPartial(file io.ReaderAt) *Partial { return &Partial{file: file} }
+
+// Until returns a reader of a file whose ReadAt stops once a context is done. It asks for the context at each request.
+func Until(file io.ReaderAt, ctx func() context.Context) *Partial {
+	return &Partial{file: file, until: ctx}
+}
 
 // Keep adds bytes of the file that have been read. The caller must not change them any more.
 func (p *Partial) Keep(offset int64, data []byte) {
@@ -92,7 +98,14 @@ func (p *Partial) ReadAt(b []byte, offset int64) (int, error) {
 	if v, _ := p.View(offset, len(b)); v != nil {
 		return copy(b, v), nil
 	}
-	return p.file.ReadAt(b, offset)
+	if p.until == nil {
+		return p.file.ReadAt(b, offset)
+	}
+	ctx := p.until()
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	return readUntil(ctx, p.file, b, offset)
 }
 
 // ReadAtContext is like ReadAt, but also fails once ctx is done if the file supports that.

@@ -1,0 +1,149 @@
+package checkpoint_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// The store falls silent at each request of a call in turn. The call ends with its context, and the next one works.
+func TestEachCallEndsWithItsOwnContext(t *testing.T) {
+	defer checkpoint.ReadInSmallPieces(1 << 20)()
+	checkpoint.SmallPages(true)
+	defer checkpoint.SmallPages(false)
+	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 60)
+	_, table, near := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{V2: true})
+	names := topLevels(t, near)
+	layout := compile(t, table, "id < 500").Layout()
+	scan := func(ctx context.Context, c *checkpoint.Checkpoint, s checkpoint.Scan) error {
+		s.Layout = layout
+		s.Stats.Lines = true
+		for b, err := range c.Batches(ctx, s) {
+			if err == nil {
+				_, err = b.Path(0)
+			}
+			if err == nil {
+				_, err = b.Lines([]int{0})
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	keepAll := func(*colstats.Batch) []uint64 { return nil }
+	for name, call := range map[string]func(context.Context, *checkpoint.Checkpoint) error{
+		"open": nil,
+		"adds": func(ctx context.Context, c *checkpoint.Checkpoint) error { return iterationError(c.Adds(ctx, nil)) },
+		"scan": func(ctx context.Context, c *checkpoint.Checkpoint) error { return scan(ctx, c, checkpoint.Scan{}) },
+		"pruned scan": func(ctx context.Context, c *checkpoint.Checkpoint) error {
+			return scan(ctx, c, checkpoint.Scan{Prune: keepAll})
+		},
+	} {
+		for answered, finished := int64(0), false; !finished && !t.Failed(); answered++ {
+			synctest.Test(t, func(t *testing.T) {
+				const plenty, timeout = 1 << 30, time.Second
+				var left atomic.Int64
+				left.Store(plenty)
+				store := newRemoteStore(storetest.Faulty(near, func(storetest.Call) storetest.Fault {
+					if left.Add(-1) < 0 {
+						return storetest.Delay(nil)
+					}
+					return nil
+				}))
+				opening, cancel := context.WithCancel(t.Context())
+				c, err := checkpoint.Open(opening, store, names, checkpoint.Options{})
+				cancel()
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer c.Close()
+
+				left.Store(answered)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				defer cancel()
+				began := time.Now()
+				if call != nil {
+					err = call(ctx, c)
+				} else if c, err = checkpoint.Open(ctx, store, names, checkpoint.Options{}); err == nil {
+					c.Close()
+				}
+				finished = err == nil
+				took := time.Since(began)
+				if !finished && !errors.Is(err, context.DeadlineExceeded) || took > 3*timeout {
+					t.Errorf("%s, %d responses: after %v: %v", name, answered, took, err)
+				}
+				left.Store(plenty)
+				if call != nil {
+					if err := call(t.Context(), c); err != nil {
+						t.Errorf("%s, %d responses: the next call: %v", name, answered, err)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestARetainedBatchOutlivesTheContextOfItsLoop(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 10)
+	_, _, near := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{})
+	ctx, cancel := context.WithCancel(t.Context())
+	var kept *colstats.Batch
+	for b, err := range opened(t, newRemoteStore(near)).Batches(ctx, checkpoint.Scan{}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.Retain()
+		kept = b
+		break
+	}
+	defer kept.Release()
+	cancel()
+	if path, err := kept.Path(0); err != nil || path != adds[0].Path {
+		t.Errorf("got %q, %v", path, err)
+	}
+}
+
+// A contextStore keeps the context of the last file that it has opened.
+type contextStore struct {
+	logstore.Store
+	last atomic.Pointer[context.Context]
+}
+
+func (s *contextStore) Open(ctx context.Context, name string) (logstore.File, error) {
+	s.last.Store(&ctx)
+	return s.Store.Open(ctx, name)
+}
+
+func TestADroppedCheckpointEndsTheContextOfItsFiles(t *testing.T) {
+	_, _, near := written(t, memory.DefaultAllocator, nil, checkpoint.WriteOptions{})
+	names := topLevels(t, near)
+	drop := func(t *testing.T) context.Context {
+		store := &contextStore{Store: newRemoteStore(near)}
+		if _, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		return *store.last.Load()
+	}
+	synctest.Test(t, func(t *testing.T) { drop(t) }) // a cleanup of this one would crash the process
+	ctx := drop(t)
+	for collections := 0; ctx.Err() == nil; collections++ {
+		if collections == 1000 {
+			t.Fatal("the context is still alive")
+		}
+		runtime.GC()
+		time.Sleep(time.Millisecond)
+	}
+}
