@@ -48,6 +48,40 @@ func TestAlertsNameTheirTable(t *testing.T) {
 	}
 }
 
+func TestAllWarningsGoToTheLogger(t *testing.T) {
+	var stray, logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&stray)
+	o := deltaskip.Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))}
+	synctest.Test(t, func(t *testing.T) {
+		causeAlerts(t, "orders", o)
+		o.OnError = func(error) { panic("a bug") }
+		o.Commit.Observer = conflict.Log(nil) // it panics, too
+		causeAlerts(t, "orders", o)
+
+		store := &storetest.Mem{}
+		const first = `{"protocol":{"minReaderVersion":1,"minWriterVersion":2}}` + "\n" +
+			`{"metaData":{"id":"a","format":{"provider":"parquet"},"partitionColumns":[],` +
+			`"schemaString":"{\"type\":\"struct\",\"fields\":[]}","configuration":{"deltaskip.keys":"x"}}}`
+		if err := store.Put(t.Context(), deltalog.CommitName(0), []byte(first)); err != nil {
+			t.Fatal(err)
+		}
+		table, err := deltaskip.Open(t.Context(), store, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		table.Close()
+	})
+	for _, alert := range []string{"denied", "was lost", "OnError panicked", "observer panicked", "has no effect"} {
+		if !strings.Contains(logged.String(), alert) {
+			t.Errorf("%q is missing in: %s", alert, &logged)
+		}
+	}
+	if stray.Len() > 0 {
+		t.Errorf("the default logger got: %s", &stray)
+	}
+}
+
 // causeAlerts creates a table twice, lets its checkpoint fail, and overwrites its commit.
 func causeAlerts(t *testing.T, name string, o deltaskip.Options) (id string) {
 	ctx := t.Context()

@@ -431,7 +431,7 @@ func (c *Checker) step(ctx context.Context, checks []*checkState, w *winner) {
 
 func (c *Checker) observe(ctx context.Context, e Event) {
 	if c.o.Observer != nil {
-		notify(labels.WithName(ctx, c.tableName()), c.o.Observer, e)
+		notify(labels.WithName(ctx, c.tableName()), c.name, c.o.Observer, e)
 	}
 }
 

@@ -246,12 +246,12 @@ func (c *Counters) requestCounts() hedge.Counts {
 // alert passes an event to the observer. Without one it logs the event, because no call returns it.
 func (c *Checker) alert(ctx context.Context, e Event) {
 	ctx = labels.WithName(ctx, c.tableName())
-	notify(ctx, cmp.Or(c.o.Observer, Log(slog.Default())), e)
+	notify(ctx, c.name, cmp.Or(c.o.Observer, Log(c.name.Output())), e)
 }
 
 // warnOfRefusal logs a request that the store has refused, and without which commits go on.
 func (c *Checker) warnOfRefusal(err error) {
-	labels.Logger(nil, c.tableName(), nil).Warn("deltaskip: a permission is missing", "err", err)
+	labels.Logger(c.name.Output(), c.tableName(), nil).Warn("deltaskip: a permission is missing", "err", err)
 }
 
 // Log returns an [Observer] that writes events to a logger. Events that may need action by a person are warnings,

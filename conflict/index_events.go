@@ -86,13 +86,14 @@ func (e Scanned) String() string {
 func (o IndexOptions) scanReporter(log *deltalog.Log) func(context.Context, fileindex.ScanReport) {
 	var warning sync.Once
 	return func(ctx context.Context, r fileindex.ScanReport) {
-		ctx = labels.WithName(ctx, logOps.State(log).Label.Name())
+		table := &logOps.State(log).Label
+		ctx = labels.WithName(ctx, table.Name())
 		switch {
 		case o.Observer != nil:
-			notify(ctx, o.Observer, Scanned(r))
+			notify(ctx, table, o.Observer, Scanned(r))
 		case r.Reason == fileindex.ReasonMemory && o.MaxBytes >= 0:
 			warning.Do(func() {
-				labels.Logger(nil, labels.Name(ctx), nil).WarnContext(ctx, "conflict: "+Scanned(r).String())
+				labels.Logger(table.Output(), labels.Name(ctx), nil).WarnContext(ctx, "conflict: "+Scanned(r).String())
 			})
 		}
 	}

@@ -86,16 +86,17 @@ func (o observers) Observe(ctx context.Context, e Event) {
 }
 
 // notify passes an event to an observer. A panic must cost neither a caller its answer, nor another observer its event.
-func notify(ctx context.Context, o Observer, e Event) {
+func notify(ctx context.Context, table *labels.Table, o Observer, e Event) {
 	if all, ok := o.(observers); ok {
 		for _, one := range all {
-			notify(ctx, one, e)
+			notify(ctx, table, one, e)
 		}
 		return
 	}
 	ctx = host.ForEvent(ctx)
 	if panicked := host.Try(func() { o.Observe(ctx, e) }); panicked != nil {
-		labels.Logger(nil, labels.Name(ctx), nil).ErrorContext(ctx, "deltaskip: an observer panicked", "err", panicked)
+		logger := labels.Logger(table.Output(), labels.Name(ctx), nil)
+		logger.ErrorContext(ctx, "deltaskip: an observer panicked", "err", panicked)
 	}
 }
 

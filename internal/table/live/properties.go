@@ -22,7 +22,7 @@ func (s *State) warnOfProperties(m *action.Metadata) {
 			err = checkDeclaredKey(m)
 		}
 		if err != nil {
-			logger := labels.Logger(nil, s.o.Commit.Table, m)
+			logger := labels.Logger(s.reporter.table.Output(), s.o.Commit.Table, m)
 			logger.Warn(fmt.Sprint("deltaskip: a property has no effect, so correct or unset it: ", err))
 		}
 	}

@@ -21,7 +21,7 @@ const (
 // A reporter passes errors to Options.OnError. Errors arise in the goroutines that serve all callers of a table, and
 // OnError may be such a caller. So each call has a goroutine of its own, and the wait for it is limited.
 type reporter struct {
-	onError func(error) // nil means slog
+	onError func(error) // nil means the table's logger
 	table   *labels.Table
 
 	mu      sync.Mutex
@@ -41,7 +41,7 @@ func (r *reporter) report(err error) {
 	}
 }
 
-func (r *reporter) logger() *slog.Logger { return labels.Logger(nil, r.table.Name(), nil) }
+func (r *reporter) logger() *slog.Logger { return labels.Logger(r.table.Output(), r.table.Name(), nil) }
 
 func (r *reporter) start(err error) (done chan struct{}) {
 	done = make(chan struct{})

@@ -54,7 +54,7 @@ func (s *State) openDisk(tableID string) (err error) {
 }
 
 func (s *State) warn(text string) {
-	labels.Logger(s.o.Logger, s.o.Commit.Table, s.Head().Metadata).Warn("deltaskip: " + text)
+	labels.Logger(s.reporter.table.Output(), s.o.Commit.Table, s.Head().Metadata).Warn("deltaskip: " + text)
 }
 
 func (r *rowCache) close() {

@@ -3,7 +3,6 @@ package live
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +33,6 @@ type Options struct {
 	CacheDir                    string
 	MaxDiskBytes                int64
 	OnError                     func(error)
-	Logger                      *slog.Logger
 }
 
 // A State holds what one open table owns until it is closed: its committer, index, caches and jobs. Package tablestate
