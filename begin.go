@@ -132,11 +132,12 @@ func (t *Table) LastBatch(ctx context.Context, appID string) (*Txn, error) {
 	if err := t.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if batch, known := t.Head().Txn(appID); known {
-		return batch, nil
+	head, err := t.state.HeadWithBatches(ctx, &appID)
+	if err != nil {
+		return nil, err
 	}
-	batches, err := t.allBatches(ctx)
-	return batches[appID], err
+	batch, _ := head.Txn(appID)
+	return batch, nil
 }
 
 // LastBatches is [Table.LastBatch] for all applications, by their ids. The batches belong to one version of the table.
@@ -144,12 +145,7 @@ func (t *Table) LastBatches(ctx context.Context) (map[string]*Txn, error) {
 	if err := t.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	return t.allBatches(ctx)
-}
-
-// allBatches returns the last batches of all applications, as of the newest version that the table knows.
-func (t *Table) allBatches(ctx context.Context) (map[string]*Txn, error) {
-	head, err := t.state.HeadWithBatches(ctx)
+	head, err := t.state.HeadWithBatches(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -50,8 +49,7 @@ type Committer struct {
 	// the program, which may wait for anything.
 	notifying    *semaphore.Weighted
 	toldRestarts int // how many of the tail's restarts the owner knows; protected by telling
-	// readingBatches is held while the batches of applications are read from the log.
-	readingBatches gather.Relay
+	batches      batchLookups
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles

@@ -4,20 +4,45 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // This file finds out which numbered batches a table has.
 
+// batchLookups has what a committer knows about the program's use of numbered batches.
+type batchLookups struct {
+	reading gather.Relay          // held while the batches are read from the log
+	reads   atomic.Int64          // how often they were
+	lastAt  atomic.Pointer[int64] // the version of the last lookup; nil if there was none
+}
+
+// followsForBatches reports whether the committer should read the commits from a state up to the newest version,
+// although a checksum file could replace them. If that file doesn't prove the batches, the next lookup would read all
+// commits since the checkpoint. The answer only affects the cost.
+func (c *Committer) followsForBatches(ctx context.Context, state *deltalog.Head, newest int64) bool {
+	last := c.batches.lastAt.Load()
+	// If no commit can be overwritten, a second read shows that the table's checksum files lack the batches.
+	unproven := c.ledger.WatchesCommits() || c.batches.reads.Load() > 1
+	if last == nil || !unproven || !hasBatches(state) {
+		return false
+	}
+	// It counts from the last lookup, so a program that has stopped looking pays only until the next checkpoint.
+	return !fileindex.PrefersCheckpoint(ctx, c.log, 0, *last, newest-*last)
+}
+
 // batchAt returns the last batch that an application had committed up to the version that a transaction read, or nil.
 func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*action.Txn, error) {
+	c.batches.lastAt.Store(new(t.ReadVersion))
 	if t.Txns != nil && !t.hasDoubtedBatch(app) {
 		return t.Txns[app], nil
 	}
@@ -49,10 +74,16 @@ func (t *Transaction) hasDoubtedBatch(app string) bool {
 	return !known && t.Txns[app] == filled
 }
 
-// headWithBatches is [GroupCommitter.Head] with the batches of all applications. The committer must know a version.
-func (g *GroupCommitter) headWithBatches(ctx context.Context) (*deltalog.Head, error) {
+// headWithBatches is [GroupCommitter.Head] with the batches of an application, or of all if app is nil. The committer
+// must know a version.
+func (g *GroupCommitter) headWithBatches(ctx context.Context, app *string) (*deltalog.Head, error) {
 	head := g.Head()
-	if hasBatches(head) {
+	g.c.batches.lastAt.Store(new(head.Version))
+	known := hasBatches(head)
+	if app != nil {
+		_, known = head.Txn(*app)
+	}
+	if known {
 		return head, nil
 	}
 	return g.c.withBatches(ctx, head.Metadata.ID, head.Version)
@@ -61,10 +92,10 @@ func (g *GroupCommitter) headWithBatches(ctx context.Context) (*deltalog.Head, e
 // withBatches returns the state at a version with the batches of all applications. The tail keeps them, so callers that
 // wait together read the log once.
 func (c *Committer) withBatches(ctx context.Context, table string, version int64) (*deltalog.Head, error) {
-	if err := c.readingBatches.Acquire(ctx); err != nil {
+	if err := c.batches.reading.Acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer c.readingBatches.Release()
+	defer c.batches.reading.Release()
 	if state := c.tail.at(table, version); state != nil && hasBatches(state) {
 		return state, nil
 	}
@@ -78,6 +109,7 @@ func (c *Committer) withBatches(ctx context.Context, table string, version int64
 		return nil, err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
+	c.batches.reads.Add(1)
 	c.jumpTo(s.Head())
 	return s.Head(), nil
 }

@@ -112,24 +112,31 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 		return false, errtext.Errorf("conflict: reading the newest version: %w", cmp.Or(err, replaced))
 	case c.tail.newestState() == nil: // the listing has contradicted it
 		return false, nil
-	case len(files) > maxFollowed && state.Size != nil: // the table has checksum files, so a head costs little
-		return false, nil
-	case fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
+	}
+	newest := state.Version + int64(len(files))
+	skippable := len(files) > maxFollowed && state.Size != nil // the table has checksum files, so a head costs little
+	inFlight := maxFollowed
+	switch {
+	case skippable && c.followsForBatches(ctx, state, newest):
+		inFlight = fileindex.ReadAhead(files)
+	case skippable, fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
 		return false, nil
 	}
-	switch err := c.follow(ctx, state.Metadata.ID, state.Version+1, state.Version+int64(len(files))); {
+	switch err := c.follow(ctx, state.Metadata.ID, state.Version+1, newest, inFlight); {
+	case err != nil && skippable: // a head may not need that commit, and has no limit on its size
+		return false, nil
 	case errors.Is(err, logstore.ErrNotFound): // cleaned up since the listing
 		return false, nil
 	case err != nil:
 		return false, errtext.Errorf("conflict: reading the newest version: %w", err)
 	}
-	c.tail.recordEnd(logEnd{state.Metadata.ID, state.Version + int64(len(files)), start})
+	c.tail.recordEnd(logEnd{state.Metadata.ID, newest, start})
 	return true, nil
 }
 
 // follow moves the tail on by some commits. It reads them by name, because a listing may not show the newest ones yet.
-func (c *Committer) follow(ctx context.Context, table string, from, to int64) error {
-	for commit, err := range logtail.Read(ctx, from, to, maxFollowed, c.log.Commit) {
+func (c *Committer) follow(ctx context.Context, table string, from, to int64, inFlight int) error {
+	for commit, err := range logtail.Read(ctx, from, to, inFlight, c.log.Commit) {
 		if err != nil {
 			return err
 		}
@@ -188,7 +195,8 @@ func (c *Committer) joinTail(m *member) {
 func (c *Committer) stateAt(ctx context.Context, table string, version int64) (*deltalog.Head, error) {
 	if newest := c.tail.newestState(); newest != nil && newest.Version < version &&
 		version <= newest.Version+maxFollowed {
-		if err := c.follow(ctx, table, newest.Version+1, version); err != nil && !errors.Is(err, logstore.ErrNotFound) {
+		err := c.follow(ctx, table, newest.Version+1, version, maxFollowed)
+		if err != nil && !errors.Is(err, logstore.ErrNotFound) {
 			return nil, err
 		}
 	}

@@ -28,7 +28,7 @@ type Head struct {
 	inCommit *int64                       // in-commit timestamp
 	txns     layered[string, *action.Txn] // by application id
 	partial  bool                         // the log may have applications that txns lacks
-	doubted  bool                         // txns stems from a checksum file that may describe a lost commit
+	summed   bool                         // txns stems from a checksum file
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one
@@ -42,14 +42,21 @@ type ledgerView = ledger.View
 // false if only the log can tell. The first is then nil, or what a checksum file lists.
 func (h *Head) Txn(appID string) (txn *action.Txn, known bool) {
 	txn, ok := h.txns.get(appID)
-	return txn, !h.doubted && (ok || !h.partial)
+	return txn, !h.doubted() && (ok || !h.partial)
 }
 
 // Txns yields the last batch of each application, in any order. The second result is false if the list may be
 // incomplete, or may have the batch of an overwritten commit.
 func (h *Head) Txns() (txns iter.Seq2[string, *action.Txn], complete bool) {
-	return h.txns.all(), !h.partial && !h.doubted
+	return h.txns.all(), !h.partial && !h.doubted()
 }
+
+// doubted reports whether txns may describe a lost commit. Each checksum file inherits its list from the one before. So
+// the list keeps the batch of an overwritten commit, and lacks that of the new commit. Neither the times of the files
+// nor their ids reliably show that.
+//
+// It asks the ledger each time, because a committer that trusts Spark may be made after the head.
+func (h *Head) doubted() bool { return h.summed && ledger.BasisOf(h).MayBeOverwritten() }
 
 // Timestamp returns the time of the version's commit like [Commit.Timestamp], or nil if it is unknown.
 func (h *Head) Timestamp() *int64 {

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Head reads the newest state of the table without its files. It reads less than [Log.Snapshot]: if a version checksum
@@ -150,9 +149,7 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 		Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Txns: sum.Txns, Domains: sum.Domains,
 	})
 	h.partial = sum.Txns == nil || expires(sum.Metadata)
-	// Each checksum file inherits its list from the one before. So the list keeps the batch of an overwritten commit,
-	// and lacks that of the new commit. Neither the times of the files nor their ids reliably show that.
-	h.doubted = logstore.SparkOverwrites(l.store)
+	h.summed = true
 	h.TxnID, h.inCommit = sum.TxnID, sum.InCommitTimestamp
 	if sum.NumFiles != nil && sum.TableSizeBytes != nil {
 		h.Size = &Size{*sum.NumFiles, *sum.TableSizeBytes}
@@ -164,12 +161,12 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 // until a batch is asked for. So that tables without batches pay nothing, it believes an empty list in a checksum file,
 // which can't have the batch of a lost commit.
 func (l *Log) withBatches(ctx context.Context, h *Head) (*Head, error) {
-	if !h.partial && !h.doubted {
+	if !h.partial && !h.doubted() {
 		return h, nil
 	}
 	whole := *h
 	whole.partial = false
-	whole.doubted = false
+	whole.summed = false
 	if !h.partial && h.txns.isEmpty() {
 		return &whole, nil
 	}

@@ -107,7 +107,7 @@ type Transactions[Transaction, Basis any] struct {
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
 type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	AwaitInterval   func(g *GroupCommitter, lead time.Duration)
-	HeadWithBatches func(*GroupCommitter, context.Context) (*Head, error)
+	HeadWithBatches func(g *GroupCommitter, ctx context.Context, app *string) (*Head, error)
 	SetOwner        func(*CommitOptions, Owner)
 	SetSize         func(g *GroupCommitter, counted *Head)
 }

@@ -116,6 +116,9 @@ func (v View) viewBasis() Basis { return v.basis }
 // BasisOf returns the basis of a value that embeds a [View]: a deltalog.Head or deltalog.Parts.
 func BasisOf(v interface{ viewBasis() Basis }) Basis { return v.viewBasis() }
 
+// MayBeOverwritten reports whether other writers may overwrite the view's commits. Without a ledger, they may.
+func (b Basis) MayBeOverwritten() bool { return b.ledger == nil || b.ledger.WatchesCommits() }
+
 // Outdated reports whether the log has since contradicted any version, or may have.
 func (b Basis) Outdated() bool { return len(b.since()) > 0 }
 

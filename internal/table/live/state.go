@@ -156,9 +156,9 @@ func (s *State) Log() *deltalog.Log { return s.log }
 // Head returns the newest version that is known.
 func (s *State) Head() *deltalog.Head { return s.group.Head() }
 
-// HeadWithBatches is like Head, but reads the batches of applications from the log if the head lacks some.
-func (s *State) HeadWithBatches(ctx context.Context) (*deltalog.Head, error) {
-	return committerOps.HeadWithBatches(s.group, ctx)
+// HeadWithBatches is like Head, but reads the log if the head lacks an application's batch. nil means all of them.
+func (s *State) HeadWithBatches(ctx context.Context, app *string) (*deltalog.Head, error) {
+	return committerOps.HeadWithBatches(s.group, ctx, app)
 }
 
 // Domains implements [Versions].
