@@ -32,15 +32,18 @@ type State struct {
 	Added atomic.Int64
 }
 
-// CountAdded counts a version that this process may have written. A version without files counts as one file.
+// CountAdded counts a version that this process may have written. If it only removes files, it counts as one.
 func (s *State) CountAdded(actions []action.Action) {
-	var files int64
+	var files, least int64
 	for _, a := range actions {
-		if _, ok := a.(*action.Add); ok {
+		switch a.(type) {
+		case *action.Add:
 			files++
+		case *action.Remove:
+			least = 1
 		}
 	}
-	s.Added.Add(max(files, 1))
+	s.Added.Add(max(files, least))
 }
 
 // New returns the state of the table in a store, before anything has been read.
