@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
@@ -117,7 +118,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 			})
 		}()
 	}
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if id, own := w.holds(t.ids); own {
 		return &landedError{w.Commit, id}
 	}
@@ -233,7 +234,7 @@ func (e Engine) checker() *Checker {
 
 // begin does everything that comes before the first winner.
 func (c *Checker) begin(ctx context.Context, txn *Transaction, winners []*Winner) (_ *candidate, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if err := checkSequence(txn.ReadVersion, winners); err != nil {
 		return nil, err
 	}

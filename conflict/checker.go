@@ -358,12 +358,12 @@ func (c *Checker) readWinner(
 		return nil, colstats.Options{}
 	}
 	read := func(demand deltalog.Demand) (_ *deltalog.Commit, _ *colstats.Batch, err error) {
-		defer recoverTo(&err)
+		defer host.Recover(&err)
 		return c.log.CommitWith(ctx, version, demand)
 	}
 	commit, batch, err := read(demand)
 	// If decoding caused the panic, skipping fails when the winner is checked.
-	if isPanic(err) {
+	if host.IsPanic(err) {
 		commit, batch, err = read(nil)
 	}
 	if err != nil {

@@ -229,7 +229,7 @@ func (c *Committer) readOn(ctx context.Context, names int) (found int, err error
 		return 0, c.Refresh(ctx)
 	}
 	probe := logtail.Probe[*deltalog.Commit]{
-		Read:    commitReader(c.log),
+		Read:    c.log.Commit,
 		Trusted: func() bool { return end.recentlyBefore(state.Version+1, c.now()) },
 	}
 	commits, outcome, err := probe.Ask(ctx, state.Version+1, names)

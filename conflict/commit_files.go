@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -323,7 +324,7 @@ func (g *commitGroup) fatesOf(ctx context.Context, files []string, concurrency i
 	requests.SetLimit(concurrency)
 	for _, name := range files {
 		requests.Go(func() (err error) {
-			defer recoverTo(&err)
+			defer host.Recover(&err)
 			f, err := store.Open(ctx, name)
 			if err == nil {
 				defer f.Close() // only opened: nothing is lost when closing fails

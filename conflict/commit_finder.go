@@ -51,7 +51,7 @@ func (f *lentFinder) find(ctx context.Context, add *action.Add, wanted func(row 
 	go func() {
 		defer close(done)
 		defer f.running.Release(1)
-		defer recoverTo(&x.err)
+		defer host.Recover(&x.err)
 		x.hit.Row, x.found, x.err = f.inner(ctx, add, wanted)
 	}()
 	select {

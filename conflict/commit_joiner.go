@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
@@ -236,7 +237,7 @@ func (j *Joiner[Key, Call]) commit(
 }
 
 func (j *Joiner[Key, Call]) build(ctx context.Context, calls []Call) (_ *Transaction, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	txn, err := j.Build(ctx, calls)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -35,7 +36,7 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	o.ConfirmFiles = true
 	log := deltalog.Open(store, deltalog.Options{})
 	connect := func() (_ *GroupCommitter, err error) {
-		defer recoverTo(&err)
+		defer host.Recover(&err)
 		return NewGroupCommitter(ctx, log, o)
 	}
 	var index *Index

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
@@ -63,7 +64,7 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 
 // upholdPause announces a pause again after each lapse, until ctx ends.
 func (g *GroupCommitter) upholdPause(ctx context.Context, claim *claims.Claim) {
-	defer recoverTo(new(error)) // the lapse is reported anyway
+	defer host.Recover(new(error)) // the lapse is reported anyway
 	for {
 		select {
 		case <-ctx.Done():

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // This file reads files into the cache before the checks of a shared version need them. A contender is a transaction
@@ -43,7 +44,7 @@ func (c *Checker) prefetchMarks(version *candidate) func(context.Context) {
 
 // againstEachOther wants the files for the checks of the contenders as members of one version.
 func (p *prefetching) againstEachOther(ctx context.Context) {
-	defer recoverTo(new(error))
+	defer host.Recover(new(error))
 	if len(p.contenders) > 1 {
 		p.marksOfEachOther(p.contenders)
 		p.rowsOfEachOther(ctx, p.contenders)

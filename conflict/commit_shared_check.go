@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -155,7 +156,7 @@ var errVacuumed = errors.New("a VACUUM may have deleted its files")
 // check checks a transaction against those of the commits that are new to it, and rebases it. Any error is a reason to
 // refuse it.
 func (m *offeredMember) check(ctx context.Context, head *deltalog.Head, commits []*deltalog.Commit) (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	for _, commit := range commits {
 		if commit.Version < m.candidate.next {
 			continue
@@ -226,7 +227,7 @@ func (c *Committer) prepareMembers(p *pendingOffer, head *deltalog.Head, definit
 
 // contenderOf prepares an offered transaction for its first winner.
 func (c *Committer) contenderOf(f *offeredTxn, head *deltalog.Head, definition string) (x contender, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	read := c.tail.at(f.TableID, f.ReadVersion)
 	offered := ledger.Fingerprint{}.WithTxnID(f.ReadTxnID)
 	restored := read != nil && ledger.Compare(fingerprintOf(read), offered) == ledger.Different

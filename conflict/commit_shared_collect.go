@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -129,7 +130,7 @@ var errRival = errors.New("another process collects offers")
 
 // collect runs rounds until nothing is left to do. An error is one that trying again doesn't help with.
 func (k *collector) collect(ctx context.Context) (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	defer k.pacer.endClaim()
 	for failures := 0; ; k.endRound() {
 		k.claimIfStarved(ctx)
@@ -371,7 +372,7 @@ func (k *collector) startListing(ctx context.Context) {
 	after := k.listingStart()
 	var listing sync.WaitGroup
 	listing.Go(func() {
-		defer recoverTo(new(error))
+		defer host.Recover(new(error))
 		for e, err := range k.c.log.Guarded().List(ctx, offersDir, after) {
 			if err != nil || len(entries) == maxOffersListed {
 				k.c.suspendIfRefused(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/govalue"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -311,7 +312,7 @@ func offerTooLarge(size int64) error {
 // decodeOffer parses the file of an offer. It rejects unknown fields, because they may restrict when the
 // transaction can commit.
 func decodeOffer(data []byte) (all []*offeredTxn, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	line, body, _ := bytes.Cut(data, []byte{'\n'})
 	var seal offerSeal
 	switch err := json.Unmarshal(line, &seal); {

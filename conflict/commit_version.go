@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -47,7 +48,7 @@ type memberRange struct {
 //
 // If joined is false and there is no error, the transaction may still be a member of a later version.
 func (v *versionBuilder) add(ctx context.Context, c *Checker, t *candidate) (joined bool, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if !v.fits(t) {
 		return false, nil
 	}

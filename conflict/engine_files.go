@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/smallfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -65,7 +66,7 @@ func (o *openedFiles) failed(ctx context.Context, err error) error {
 
 // recoverTo treats a panic of the caller's store like its errors. Call it with defer.
 func (o *openedFiles) recoverTo(ctx context.Context, err *error) {
-	if panicked := recovered(recover()); panicked != nil {
+	if panicked := host.Recovered(recover()); panicked != nil {
 		*err = o.failed(ctx, panicked)
 	}
 }
@@ -133,7 +134,7 @@ func (f *openedFile) Size() int64           { return f.entry.Size }
 func (f *openedFile) Entry() logstore.Entry { return f.entry }
 
 func (f *openedFile) Close() (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if closer, ok := f.File.(io.Closer); ok {
 		return closer.Close()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
 // A callerCommit describes the commit that the caller of an [Engine] may have written. Every call passes its error
@@ -52,7 +53,7 @@ func (o callerCommit) find(checked error, winners []*Winner) (err error) {
 			err = unknownOutcome(err)
 		}
 	}()
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	var doubt error
 	for i, given := range winners {
 		if given.Version() < 0 {

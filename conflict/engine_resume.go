@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
@@ -112,7 +113,7 @@ func (p *progress) follow(ctx context.Context, start time.Time, own callerCommit
 }
 
 func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if p.isWorthReadingAhead(ctx, winners) {
 		return p.againstAllAhead(ctx, winners)
 	}
@@ -129,7 +130,7 @@ func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error
 
 // checkCommit applies the rules to the rebased commit, as a [Committer] does before each attempt.
 func (p *progress) checkCommit() (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	return p.checker.checkRules(p.candidate)
 }
 

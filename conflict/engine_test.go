@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -564,7 +565,7 @@ func TestPanicOfAnEnginesStoreIsTheCause(t *testing.T) {
 		},
 	} {
 		result, err := Engine{Open: open}.Check(t.Context(), txn, winner)
-		if result.Outcome != Conflicting || !isPanic(result.Conflict.Cause) {
+		if result.Outcome != Conflicting || !host.IsPanic(result.Conflict.Cause) {
 			t.Errorf("%s, %v", result.Outcome, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -32,7 +33,7 @@ const readAheadBytes = 128
 // NewWinner returns the commit of a version that consists of the given actions, such as the Result.Actions that this
 // process has just committed. They must be all of the commit's actions, including its commitInfo if it has one.
 func NewWinner(version int64, actions ...action.Action) (_ *Winner, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	for i, a := range actions {
 		if isNil(a) {
 			return nil, fmt.Errorf("conflict: version %d: action %d is nil", version, i)
@@ -43,7 +44,7 @@ func NewWinner(version int64, actions ...action.Action) (_ *Winner, err error) {
 
 // parseWinner is like ParseWinner, but keeps the data.
 func parseWinner(version int64, data []byte) (_ *Winner, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if version < 0 {
 		return nil, fmt.Errorf("conflict: a winner can't be version %d", version)
 	}

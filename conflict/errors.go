@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -559,41 +558,8 @@ func (t *candidate) partition(values map[string]*string) string {
 
 // A PanicError is a panic that was caught: in the caller's store or function, or by a bug in this library. Its text has
 // the stack. A panic while files are skipped makes skipping fail, and nothing else.
-type PanicError struct {
-	Value any
-	Stack string // of the goroutine that panicked
-}
-
-func (e *PanicError) Error() string {
-	if e.Stack == "" {
-		return fmt.Sprintf("conflict: panic: %v", e.Value)
-	}
-	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
-}
-
-func init() {
-	host.PanicError = func(value any, stack string) error { return &PanicError{Value: value, Stack: stack} }
-}
-
-func isPanic(err error) bool {
-	_, ok := errors.AsType[*PanicError](err)
-	return ok
-}
-
-// recovered returns a [*PanicError] for a result of recover, or nil if that is nil. Call it in the deferred function,
-// which still has the stack.
-func recovered(v any) error {
-	if v == nil {
-		return nil
-	}
-	return &PanicError{Value: v, Stack: string(debug.Stack())}
-}
-
-// recoverTo turns a panic into the error that a function returns. Call it with defer.
-func recoverTo(err *error) {
-	if v := recovered(recover()); v != nil {
-		*err = v
-	}
-}
+//
+// Its field Value is the argument of panic, and the string Stack is the stack of the goroutine that panicked.
+type PanicError = host.PanicError
 
 func nilTransaction() error { return invalid("the transaction is nil") }

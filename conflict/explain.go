@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -118,7 +119,7 @@ func (c *Checker) Explain(ctx context.Context, txn *Transaction, last int64) (*E
 // reach examines one winner. It also adopts from the winner what is needed to interpret the next winner's files.
 func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) {
 	r = Reach{Winner: InfoOf(w.Commit), Adds: w.NumAdds(), Removes: len(w.Removes), Rearranged: w.rearranged()}
-	defer recoverTo(&r.Err)
+	defer host.Recover(&r.Err)
 	for _, check := range beforeFiles {
 		if r.Err = check(t, w); r.Err != nil {
 			return r
@@ -203,7 +204,7 @@ func (r *Reach) listAll(t *candidate, w *winner, why ReachedFile) error {
 func (r *Reach) scan(
 	ctx context.Context, t *candidate, w *winner, p *probe, q *question, o colstats.Options,
 ) (err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	kept, s, err := w.survivors(ctx, q, o, nil)
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ type Index struct {
 // OpenIndex reads the newest version of a table, without its files. Once it has returned, canceling ctx doesn't affect
 // the index.
 func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
@@ -111,7 +111,7 @@ func (x *Index) origin() origin {
 // The transaction's Protocol, its Metadata and the values of its Txns are the index's own objects, which all its
 // transactions share. Don't change them: to alter the table, put a changed copy into Actions.
 func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	ctx, end := labels.Begin(ctx, labels.Select, x.name, x.Head().Metadata)
 	defer end()
 	newest, err := x.polls.Do(ctx, struct{}{})
@@ -132,7 +132,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 // The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then polls the log
 // first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
 func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if txn == nil || txn.head == nil || txn.Metadata == nil || txn.ReadVersion != txn.head.Version {
 		return nil, invalid("to select files, pass a transaction from Begin, and don't change its ReadVersion")
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
@@ -43,7 +44,7 @@ type pollResult struct {
 
 // poll moves the index on. Polls overlap only if one is slow, so that a silent request doesn't stop later callers.
 func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	x.mu.Lock()
 	head := x.head
 	jumps := x.jumps
@@ -117,21 +118,13 @@ func (x *Index) confirm(ctx context.Context, first, last int64) map[int64]*delta
 		return nil
 	}
 	commits := map[int64]*deltalog.Commit{}
-	for c, err := range logtail.Read(ctx, first, last, maxFollowed, commitReader(x.log)) {
+	for c, err := range logtail.Read(ctx, first, last, maxFollowed, x.log.Commit) {
 		if err != nil {
 			break
 		}
 		commits[c.Version] = c
 	}
 	return commits
-}
-
-// commitReader returns [deltalog.Log.Commit] for a goroutine of its own, in which a panic would end the program.
-func commitReader(log *deltalog.Log) func(context.Context, int64) (*deltalog.Commit, error) {
-	return func(ctx context.Context, version int64) (_ *deltalog.Commit, err error) {
-		defer recoverTo(&err)
-		return log.Commit(ctx, version)
-	}
 }
 
 // move makes a head the newest, unless other goroutines have moved further or jumped. c is its commit, or nil if that

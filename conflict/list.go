@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -61,7 +62,7 @@ func ListFiles(
 
 // compileListing checks the arguments of [ListFiles], and returns its program.
 func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *vectorized.Program, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	switch {
 	case s == nil:
 		return nil, errors.New("conflict: to list files, pass the result of deltalog's Log.Snapshot")
@@ -84,7 +85,7 @@ func yieldFiles(
 	waiting := true
 	defer func() {
 		if waiting {
-			err = cmp.Or(recovered(recover()), err)
+			err = cmp.Or(host.Recovered(recover()), err)
 		}
 	}()
 	return fileindex.List(ctx, s, program, func(file *storedadds.File, verdict vectorized.Verdict) error {

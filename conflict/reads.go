@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -60,7 +61,7 @@ type lazy[T any] struct {
 // get returns the result of the first call's compute. A panic is an error.
 func (l *lazy[T]) get(compute func() (T, error)) (T, error) {
 	l.once.Do(func() {
-		defer recoverTo(&l.err)
+		defer host.Recover(&l.err)
 		l.value, l.err = compute()
 	})
 	return l.value, l.err
@@ -105,7 +106,7 @@ func (c *Checker) newProbe(t *Transaction, m *action.Metadata, o vectorized.Opti
 
 // compile parses the reads, and returns the question for statistics. In mode Off it only looks for errors.
 func (p *probe) compile(m *action.Metadata) (_ *question, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if m == nil {
 		return nil, errNoTable
 	}
@@ -226,7 +227,7 @@ func (p *probe) filter(read int) (f *predicate.Filter) {
 			f = &predicate.Filter{Err: err}
 		}
 	}()
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	return all.Read(read)
 }
 

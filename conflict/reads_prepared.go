@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -68,7 +69,7 @@ func Prepare(metadata *action.Metadata, sql string) (*PreparedRead, error) {
 }
 
 func prepareRead(metadata *action.Metadata, sql string) (_ *PreparedRead, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	s, err := schemaOf(metadata)
 	if err != nil {
 		return nil, err
@@ -131,7 +132,7 @@ func (p *PreparedRead) expression(values []any) (_ predicate.Expr, err error) {
 	if p == nil || p.statement == nil {
 		return nil, errNotPrepared
 	}
-	defer recoverTo(&err) // a value's own methods may panic
+	defer host.Recover(&err) // a value's own methods may panic
 	return p.statement.WithLists(values, p.table)
 }
 
@@ -158,7 +159,7 @@ func (p *PreparedRead) WithBatch(batches ...arrow.RecordBatch) Read {
 }
 
 func withBatch(s *predicate.Statement, batches []arrow.RecordBatch) (_ predicate.Expr, err error) {
-	defer recoverTo(&err) // Arrow panics for a batch that is damaged or was released
+	defer host.Recover(&err) // Arrow panics for a batch that is damaged or was released
 	return s.WithBatch(batches...)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -38,7 +39,7 @@ func (r *rowCheck) read(
 	ctx context.Context, p *probe, add *action.Add, deleted, among *deletionvector.Vector,
 ) (x rowSearchResult) {
 	x.add = add
-	defer recoverTo(&x.err)
+	defer host.Recover(&x.err)
 	ctx = r.t.reading(ctx, dataRef(add))
 	if find := r.t.txn.FindRow; find != nil {
 		wanted := func(row int64) bool { return !deleted.Contains(row) && (among == nil || among.Contains(row)) }

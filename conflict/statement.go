@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
@@ -29,7 +30,7 @@ import (
 //
 // Each call scans the statistics of the whole table. For many transactions, use an [Index].
 func (t *Transaction) SelectFiles(ctx context.Context, s *deltalog.Snapshot, read Read) (_ []*action.Add, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if s == nil || t.Metadata == nil || t.ReadVersion != s.Version || t.Metadata.ID != s.Metadata.ID {
 		return nil, invalid("to select files, first call ReadFrom with the same snapshot")
 	}
@@ -108,7 +109,7 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 func (e Engine) MarkRows(
 	ctx context.Context, txn *Transaction, file *action.Add, rows *deletionvector.Vector,
 ) (_ []action.Action, _ []deletionvector.PackedFile, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	numRecords, err := checkMarks(txn, file, rows)
 	if err != nil {
 		return nil, nil, err

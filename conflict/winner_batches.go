@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -191,7 +192,7 @@ func (d *decodedFiles) all(ctx context.Context) iter.Seq2[*colstats.Batch, error
 
 // batch returns the batch of a part. Failures are not remembered, because the cause may be a canceled context.
 func (d *decodedFiles) batch(ctx context.Context, i int) (_ *colstats.Batch, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	part := &d.parts[i]
 	part.mu.Lock()
 	defer part.mu.Unlock()
@@ -263,7 +264,7 @@ var errEnough = errors.New("conflict: no more files are needed")
 func (w *winner) first(
 	ctx context.Context, q *question, o colstats.Options, settled map[int64]bool,
 ) (kept []survivor, s vectorized.Stats, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if q.loose >= 0 || len(settled) > 0 {
 		return w.firstSurvivors(ctx, q, o, settled, 1)
 	}
@@ -297,7 +298,7 @@ func (w *winner) survivors(
 func (w *winner) firstSurvivors(
 	ctx context.Context, q *question, o colstats.Options, settled map[int64]bool, most int,
 ) (kept []survivor, s vectorized.Stats, err error) {
-	defer recoverTo(&err)
+	defer host.Recover(&err)
 	if q.loose >= 0 {
 		for i := 0; i < w.NumAdds() && len(kept) < most; i++ {
 			if settled[int64(i)] {

@@ -174,7 +174,7 @@ func (c *Claim) write(ctx context.Context, renewal int) error {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	sent := time.Now()
-	if err := safely(func() error { return c.line.store.Put(ctx, c.name, content(renewal)) }); err != nil {
+	if err := c.line.store.Put(ctx, c.name, content(renewal)); err != nil {
 		if !c.tenure.Endless { // a pause returns its failures
 			c.line.Refused(cannotWrite, err)
 		}
@@ -236,7 +236,7 @@ func (c *Claim) leaveLine() {
 func (c *Claim) withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
-	err := safely(func() error { return c.line.store.Delete(ctx, c.name) })
+	err := c.line.store.Delete(ctx, c.name)
 	if c.line.Refused(cannotWithdraw, err) {
 		c.keepName()
 	}

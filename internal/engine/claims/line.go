@@ -2,7 +2,6 @@ package claims
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"path"
 	"slices"
@@ -98,7 +97,7 @@ type otherClaim struct {
 	swept          bool // it has expired, and this writer sends no further request to delete it
 }
 
-// NewLine returns the line of one writer of the table in a store. A nil clock means the machine's.
+// NewLine returns the line of one writer of the table in a guarded store. A nil clock means the machine's.
 func NewLine(store logstore.Store, clock retry.Clock) *Line {
 	id := uuid.NewString()
 	return &Line{
@@ -262,14 +261,4 @@ func (l *Line) before(rank string, inherits bool) pacing.Claims {
 		count(c.name, c.raised)
 	}
 	return known
-}
-
-// safely makes a request, and turns a panic of the store into an error.
-func safely(request func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("the store has panicked: %v", v)
-		}
-	}()
-	return request()
 }

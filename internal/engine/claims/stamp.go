@@ -33,7 +33,7 @@ func (l *Line) stampName() string {
 func (l *Line) writeStamp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), claimLease)
 	defer cancel()
-	return safely(func() error { return l.store.Put(ctx, l.stampName(), content(0)) }) == nil
+	return l.store.Put(ctx, l.stampName(), content(0)) == nil
 }
 
 // noteSkew compares the clocks by a stamp that was just written, so that a wrong clock doesn't doubt each new claim.

@@ -4,26 +4,17 @@ package guard
 
 import (
 	"context"
-	"runtime/debug"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
-// Call calls f, and returns a panic as a [*conflict.PanicError].
+// Call calls f, and returns a panic as a [*host.PanicError].
 func Call(f func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = Recovered(v)
-		}
-	}()
+	defer host.Recover(&err)
 	return f()
 }
-
-// Recovered returns the error for a result of recover that isn't nil. Call it in the deferred function, which still has
-// the stack.
-func Recovered(v any) error { return &conflict.PanicError{Value: v, Stack: string(debug.Stack())} }
 
 // Together runs some tasks at once, each as by [Call], and stops at the first error.
 func Together(ctx context.Context, tasks ...func(context.Context) error) error {

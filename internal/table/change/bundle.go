@@ -52,7 +52,7 @@ func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer
 	t.group.answersAfter = func(err error) []answer { return b.answers(Result{}, err) }
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, guard.Recovered(v))
+			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, host.Recovered(v))
 			answers = slices.Repeat([]answer{{err: err}}, len(calls))
 		}
 	}()

@@ -220,8 +220,7 @@ var ofOneCall = []error{
 // so if the store fails, or if their budget is spent.
 func mayBeOneCall(err error) bool {
 	_, badRow := errors.AsType[*datafile.RowError](err)
-	_, panicked := errors.AsType[*conflict.PanicError](err)
 	_, tooLarge := errors.AsType[*predicate.BindError](err) // each predicate was bound before, but not their union
-	return badRow || panicked || tooLarge ||
+	return badRow || host.IsPanic(err) || tooLarge ||
 		slices.ContainsFunc(ofOneCall, func(e error) bool { return errors.Is(err, e) })
 }

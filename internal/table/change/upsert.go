@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
@@ -113,7 +114,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	var m *merge
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
-			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, guard.Recovered(v))
+			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, host.Recovered(v))
 			answers = m.answers(len(requests), Result{}, err)
 		}
 		m.release()

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
@@ -54,7 +54,7 @@ func (r *reporter) start(err error) (done chan struct{}) {
 	go func() {
 		defer func() {
 			if v := recover(); v != nil { // no caller could recover from it in this goroutine
-				r.logger().Error("deltaskip: OnError panicked", "panic", guard.Recovered(v), "err", err)
+				r.logger().Error("deltaskip: OnError panicked", "panic", host.Recovered(v), "err", err)
 			}
 			r.mu.Lock()
 			defer r.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -103,7 +103,7 @@ func (l *Load) write(ctx context.Context, f *Files, batches iter.Seq2[arrow.Reco
 	var w *datafile.Writer
 	defer func() {
 		if v := recover(); v != nil { // of the stream, or of an array whose buffers are too short
-			err = guard.Recovered(v)
+			err = host.Recovered(v)
 		}
 		if w != nil {
 			w.Abort()
