@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math"
 	"path"
@@ -156,7 +157,9 @@ func (s *Store) reportError(err error) {
 	if s.o.OnError != nil {
 		s.reporting.Lock()
 		defer s.reporting.Unlock()
-		s.o.OnError(err)
+		if panicked := host.Try(func() { s.o.OnError(err) }); panicked != nil { // no caller could recover from it
+			slog.Error("catalog: OnError panicked", "panic", panicked, "err", err)
+		}
 	}
 }
 
@@ -225,6 +228,9 @@ func (p *publisher) copy(ctx context.Context, c commit, present map[string]logst
 	}
 	for range publishTries {
 		err := storage.PutIfAbsent(ctx, name, data)
+		if panicked, ok := errors.AsType[*host.PanicError](err); ok {
+			return panicked // without the unknown outcome, which a caller could take for that of its commit
+		}
 		switch {
 		case err == nil:
 			return nil
