@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
@@ -23,19 +24,24 @@ type lifetime struct {
 // newLifetime returns a lifetime with the values of ctx. It ends with ctx only until detach is called, which reports
 // whether it came in time.
 func newLifetime(ctx context.Context) (_ *lifetime, detach func() bool) {
+	lasting, takeBack := hedge.LendDeadline(context.WithoutCancel(ctx), ctx)
 	l := new(lifetime)
-	l.Context, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	l.Context, l.cancel = context.WithCancelCause(lasting)
 	if ctx.Err() != nil { // AfterFunc would let the first request start
 		l.cancel(ctx.Err())
 	}
 	stop := context.AfterFunc(ctx, func() { l.cancel(ctx.Err()) })
-	return l, func() bool { return stop() && ctx.Err() == nil }
+	return l, func() bool {
+		takeBack()
+		return stop() && ctx.Err() == nil
+	}
 }
 
 // Err tells a deadline from a cancellation, because package hedge abandons a request sooner after a deadline.
 func (l *lifetime) Err() error { return context.Cause(l.Context) }
 
 // endWith ends the lifetime when a checkpoint is dropped without Close. Its store may hold a connection until then.
+// A batch that can still read points to its checkpoint, so the lifetime never ends too early.
 func (l *lifetime) endWith(c *Checkpoint) {
 	// Only the clock of testing/synctest lacks a monotonic reading. A cleanup runs outside the test's bubble, and would
 	// crash the test by closing a channel in it.

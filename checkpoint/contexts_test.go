@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -146,4 +147,36 @@ func TestADroppedCheckpointEndsTheContextOfItsFiles(t *testing.T) {
 		runtime.GC()
 		time.Sleep(time.Millisecond)
 	}
+}
+
+// A store may download a whole file to open it. A caller allows for that by a deadline.
+func TestASlowRequestHasUntilTheDeadlineOfItsCall(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 10)
+	_, _, near := written(t, memory.DefaultAllocator, adds, checkpoint.WriteOptions{})
+	names := topLevels(t, near)
+	synctest.Test(t, func(t *testing.T) {
+		store := newRemoteStore(storetest.Faulty(near, func(storetest.Call) storetest.Fault {
+			return func(ctx context.Context, do func() error) error {
+				select {
+				case <-time.After(2 * time.Hour):
+					return do()
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			}
+		}))
+		ctx, cancel := context.WithTimeout(t.Context(), 1000*time.Hour)
+		defer cancel()
+		c, err := checkpoint.Open(ctx, store, names, checkpoint.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if err := iterationError(c.Adds(ctx, nil)); err != nil {
+			t.Error(err)
+		}
+		if err := iterationError(c.Adds(t.Context(), nil)); !errors.Is(err, hedge.ErrSilent) {
+			t.Errorf("a call without a deadline: %v", err)
+		}
+	})
 }

@@ -64,7 +64,7 @@ func (c *call[T]) do(ctx context.Context, s *Sender, r Request) (value T, err er
 func (c *call[T]) start(ctx context.Context, s *Sender, r Request) time.Duration {
 	c.Request = r
 	c.sender = s
-	_, c.hasDeadline = ctx.Deadline()
+	c.hasDeadline = hasDeadline(ctx)
 	c.results = make(chan *result[T], mostCopies)
 	first := c.newCopy(ctx)
 	first.attempt.first = true

@@ -20,12 +20,16 @@ func (f *file) ReadAt(p []byte, offset int64) (n int, err error) {
 }
 
 // ReadAtUntil is like ReadAt, but also fails once ctx is done, even if the inner file can't cancel the read.
+// The request has the values of ctx.
 func (f *file) ReadAtUntil(ctx context.Context, p []byte, offset int64) (n int, err error) {
 	if f.near {
 		defer host.Recover(&err)
 		return f.File.ReadAt(p, offset)
 	}
-	both, cancel := context.WithCancel(f.ctx)
+	both := host.WithValuesOf(f.ctx, host.OrValuesOf(ctx, f.ctx))
+	both, takeBack := LendDeadline(both, ctx)
+	defer takeBack()
+	both, cancel := context.WithCancel(both)
 	defer cancel()
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
