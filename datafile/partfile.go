@@ -47,6 +47,18 @@ func (u *upload) Write(p []byte) (int, error) {
 	return n, u.sink.Err
 }
 
+// newName returns a name for a new file, given the folder of its partition.
+func (t *Table) newName(dir string, number int) string {
+	dir = asciiFolder(dir, t.schema.PartitionColumns)
+	if prefix := t.newPrefix(); prefix != "" { // as in Spark, it takes the place of the partition's folder
+		dir = prefix + "/"
+	}
+	return filename.New(t.id, dir, number)
+}
+
+// movedName returns a name that a mover could choose for the rows of a file.
+func (t *Table) movedName(like *action.Add) string { return t.newName(folderOf(like), 0) }
+
 // begin begins the file of a group's partition.
 func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	values, dir, err := w.t.partition(r, g.from)
@@ -55,10 +67,6 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	}
 	if w.into != nil {
 		values, dir = w.into.PartitionValues, folderOf(w.into)
-	}
-	dir = asciiFolder(dir, w.t.schema.PartitionColumns)
-	if prefix := w.t.newPrefix(); prefix != "" { // as in Spark, it takes the place of the partition's folder
-		dir = prefix + "/"
 	}
 	f := &partFile{
 		w: w, number: w.files, key: g.key, values: values, stats: w.t.newStatistics(), bounds: map[*node]bounds{},
@@ -77,7 +85,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	}
 	w.files++
 	f.began = time.Now()
-	f.name = filename.New(w.t.id, dir, f.number)
+	f.name = w.t.newName(dir, f.number)
 	if f.upload.sink, err = sink.Create(w.ctx, w.store, f.name); err != nil {
 		return nil, errtext.Errorf("datafile: %w", err)
 	}

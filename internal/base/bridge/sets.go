@@ -104,6 +104,11 @@ type Transactions[Transaction, Basis any] struct {
 	ConfirmPaths func(t *Transaction, paths ...string)
 }
 
+// DataFiles has a function of package datafile, by which a compaction tests whether it may write.
+type DataFiles[Table, Add any] struct {
+	MovedName func(t *Table, like *Add) string
+}
+
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
 type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	AwaitInterval   func(g *GroupCommitter, lead time.Duration)

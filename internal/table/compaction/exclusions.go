@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 )
 
@@ -133,10 +131,8 @@ func (c *compactor) isRefused(ctx context.Context, g *group) bool {
 	if !c.refused.Load() {
 		return false
 	}
-	source, _ := action.FileName(g.sources[0].Path) // files from outside the table are merged into its root
-	dir, _ := path.Split(source)
-	// It is named like a data file, so that the same permissions apply, and a vacuum deletes it if it stays.
-	name := filename.New(c.txn.Metadata.ID, dir, 0)
+	// It is named like the output, so that the same permissions apply, and a vacuum deletes it if it stays.
+	name := fileOps.MovedName(c.files, g.sources[0])
 	store := c.table.Source.Table
 	err := store.Put(ctx, name, nil)
 	if refusal.Is(err) {

@@ -171,3 +171,37 @@ func TestWhatFitsInMemoryIsSortedWithoutATemporaryFolder(t *testing.T) {
 		t.Errorf("%v are left after %+v", files, result)
 	}
 }
+
+// Older files lie in folders that this user may only read. New files go elsewhere, and only the first is refused.
+func TestCompactionTestsTheFolderThatItWritesTo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const partitions = 3
+		mem := &storetest.Mem{}
+		owner := createKeyed(t, mem, "", "Part")
+		rows := namedItems(0, partitions)
+		for i := range rows {
+			rows[i].Part = fmt.Sprint(i)
+		}
+		for range 2 {
+			must(deltaskip.AppendRows(t.Context(), owner, rows))
+		}
+		must(owner.SetProperties(t.Context(), map[string]string{"delta.randomizeFilePrefixes": "true"}))
+		var writes atomic.Int64
+		store := storetest.Faulty(mem, func(call storetest.Call) storetest.Fault {
+			isWrite := call.Op == storetest.Put || call.Op == storetest.PutIfAbsent
+			if !isWrite || !strings.HasSuffix(call.Name, ".parquet") {
+				return nil
+			}
+			if writes.Add(1) == 1 || strings.HasPrefix(call.Name, "part=") {
+				return storetest.Fail(logstore.ErrDenied)
+			}
+			return nil
+		})
+		table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{}))
+		defer table.Close()
+		_, err := table.Compact(t.Context(), deltaskip.CompactOptions{Workers: 1})
+		if files := len(filesOf(t, table)); files != partitions+1 || !errors.Is(err, logstore.ErrDenied) {
+			t.Errorf("%d files are left: %v", files, err)
+		}
+	})
+}
