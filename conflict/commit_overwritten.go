@@ -37,7 +37,7 @@ const (
 	// RefuseSpark also refuses to commit to such a table, by an error that matches [ErrSpark].
 	RefuseSpark
 	// TrustSpark is for tables where every Spark creates commits on condition, by another log store. There is then
-	// nothing to report.
+	// nothing to report. Other committers with the same [deltalog.Log] then trust its commits and batches, too.
 	TrustSpark
 )
 
