@@ -122,6 +122,7 @@ func (t *Table) AppendWith(
 	if err := checkBatches(batches); err != nil {
 		return Committed{}, err
 	}
+	defer t.enter().Leave(ctx)
 	if len(batches) == 1 && batches[0].NumRows() > 0 && !o.AddColumns && !o.OwnVersion && o.UserMetadata == "" &&
 		reflect.ValueOf(o.Files).IsZero() {
 		if result, err := t.queue.Append(ctx, batches[0], o.Actions...); !errors.Is(err, change.ErrNotShared) {

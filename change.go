@@ -28,6 +28,7 @@ func (t *Table) Delete(ctx context.Context, where string) (ChangeResult, error) 
 // as in [Table.TransactWith]. The history calls that version a MERGE, unless it has only deletes.
 // ChangeOptions.OwnVersion prevents this.
 func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (ChangeResult, error) {
+	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Delete(ctx, where, o)
 }
@@ -54,6 +55,7 @@ func (t *Table) Update(
 func (t *Table) UpdateWith(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o ChangeOptions,
 ) (ChangeResult, error) {
+	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Update(ctx, where, set, o)
 }
@@ -105,6 +107,7 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 func (t *Table) UpsertWith(
 	ctx context.Context, o UpsertOptions, batch arrow.RecordBatch,
 ) (ChangeResult, error) {
+	defer t.enter().Leave(ctx)
 	return t.queue.Upsert(ctx, o, batch)
 }
 
@@ -116,5 +119,6 @@ func (t *Table) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeR
 
 // DeleteKeysWith is [Table.DeleteKeys] with options, such as the number of a batch.
 func (t *Table) DeleteKeysWith(ctx context.Context, keys arrow.RecordBatch, o ChangeOptions) (ChangeResult, error) {
+	defer t.enter().Leave(ctx)
 	return t.queue.DeleteKeys(ctx, keys, o)
 }

@@ -97,6 +97,40 @@ func TestAClaimIsWithdrawnBeforeTheAnswer(t *testing.T) {
 	}
 }
 
+// The process can't be frozen while it has another call, so the append need not lose a round trip.
+func TestOnlyTheLastCallWaitsForAWithdrawal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		store := newOrders(t, "1000")
+		var claimed, withdrawn atomic.Bool
+		table := open(t, lagging(store, func(c storetest.Call) {
+			switch {
+			case c.Op == storetest.PutIfAbsent && path.Ext(c.Name) == ".json" && !claimed.Load():
+				_ = store.PutIfAbsent(ctx, c.Name, []byte(foreignCommit))
+			case path.Dir(c.Name) != claims.Dir:
+			case c.Op == storetest.Put:
+				claimed.Store(true)
+			default:
+				time.Sleep(200 * time.Millisecond)
+				withdrawn.Store(true)
+			}
+		}), Options{NoMaintenance: true})
+		appendOnce := sync.OnceFunc(func() {
+			appendOrder(t, table)
+			if withdrawn.Load() {
+				t.Error("the append has waited for the withdrawal")
+			}
+		})
+		_, err := table.Transact(ctx, func(*Tx) error {
+			appendOnce()
+			return nil
+		})
+		if err != nil || !withdrawn.Load() {
+			t.Errorf("the last call: %v, withdrawn: %t", err, withdrawn.Load())
+		}
+	})
+}
+
 // The files exist only in the log, and another process holds the lease. So each poll ends with a request for the lease.
 func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 	const writers = 24

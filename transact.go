@@ -36,6 +36,7 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // batch among o.Actions, the error matches [ErrAlreadyCommitted], even if f fails. Other errors are those of
 // [Table.DeleteWith]. The counts of rows in the result are the sums over all writes.
 func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (ChangeResult, error) {
+	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Transact(ctx, o, func(tx *change.Tx) error { return f(&Tx{t: t, tx: tx, o: o}) })
 }

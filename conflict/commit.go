@@ -205,6 +205,7 @@ func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, er
 	if txn == nil {
 		return Committed{}, nilTransaction()
 	}
+	defer c.line.Callers.Enter().Leave(ctx)
 	call := c.beginCall(txn)
 	m, err := call.prepare(ctx, txn)
 	if err != nil {

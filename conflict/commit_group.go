@@ -125,6 +125,7 @@ func (g *GroupCommitter) Commit(ctx context.Context, txn *Transaction) (Committe
 	if txn == nil {
 		return Committed{}, nilTransaction()
 	}
+	defer g.c.line.Callers.Enter().Leave(ctx)
 	call := g.c.beginCall(txn)
 	txn = txn.detached()
 	if txn.FindRow != nil {

@@ -67,6 +67,7 @@ func (j *Joiner[Key, Call]) Commit(ctx context.Context, keys []Key, call Call) (
 	if ctx.Err() != nil {
 		return Committed{}, notCommitted(ctx.Err())
 	}
+	defer j.Committer.c.line.Callers.Enter().Leave(ctx)
 	if j.Committer.c.line.RunsUnderClaim(ctx) { // the call that has the key may be waiting for that pause to end
 		keys = nil
 	}
@@ -132,6 +133,8 @@ func (j *Joiner[Key, Call]) runner(g *joinedGroup[Key, Call]) func() {
 		defer g.cancel()
 		defer context.AfterFunc(j.Committer.life, g.cancel)()
 		c := j.Committer.c
+		c.line.Callers.Hold() // the group's turn ends after its answers
+		defer c.line.Callers.Release()
 		policy := j.policy()
 		policy.Turns = c.line
 		if g.hasKeys {

@@ -3,11 +3,17 @@ package conflict
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // Another writer commits while the first transaction is built. If it has the same application id, two instances of one
@@ -61,6 +67,41 @@ func TestAJoinerChangesOnlyIDsThatMayRepeat(t *testing.T) {
 			suffix, kept := strings.CutPrefix(got.TxnID, txn.CommitInfo.TxnID())
 			if err != nil || !kept || (suffix != "") != chosen {
 				t.Errorf("%s became %s: %v", txn.CommitInfo.TxnID(), got.TxnID, err)
+			}
+		})
+	}
+}
+
+// The process may be frozen as soon as its call returns. Two conflicts lead to a claim on rows.
+func TestTheLastCallOfAJoinerLeavesNoClaim(t *testing.T) {
+	for _, keys := range [][]int{nil, {1}} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOffice(t, basicProtocol, table())
+			var withdrawn atomic.Bool
+			store := storetest.Faulty(o.store, func(c storetest.Call) storetest.Fault {
+				if c.Op != storetest.Delete || path.Dir(c.Name) != claims.Dir {
+					return nil
+				}
+				return func(_ context.Context, do func() error) error {
+					time.Sleep(50 * time.Millisecond)
+					withdrawn.Store(true)
+					return do()
+				}
+			})
+			var version int64
+			build := func(context.Context, []string) (*Transaction, error) {
+				txn := readTxn(t, o.store, add("ours"))
+				txn.ReadWholeTable = true
+				if version < 2 {
+					version++
+					o.put(deltalog.CommitName(version), add(fmt.Sprint("theirs", version)))
+				}
+				return txn, nil
+			}
+			joiner := Joiner[int, string]{Committer: newGroup(t, store, GroupOptions{}), Build: build}
+			defer joiner.Committer.Close()
+			if _, err := joiner.Commit(t.Context(), keys, "call"); err != nil || !withdrawn.Load() {
+				t.Errorf("keys %v: %v, withdrawn: %t", keys, err, withdrawn.Load())
 			}
 		})
 	}

@@ -40,6 +40,7 @@ func (p *pacer) setBack(s pacing.Setback) { p.SetBack(s, p.c.o.Random()) }
 func (p *pacer) runStep(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {
 	switch step.Act {
 	case pacing.Claim:
+		p.c.line.Callers.Hold()
 		p.claim = p.c.line.ForCommit()
 		_ = p.claim.Raise(ctx) // without it, the work races on
 	case pacing.Collect:
@@ -80,6 +81,8 @@ func (p *pacer) wait(ctx context.Context, step pacing.Step, follow func(context.
 func (p *pacer) endClaim() {
 	if p.claim != nil {
 		p.claim.End()
+		p.claim = nil
+		p.c.line.Callers.Release()
 	}
 }
 

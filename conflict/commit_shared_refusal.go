@@ -53,7 +53,6 @@ func (k *collector) claimIfStarved(ctx context.Context) {
 	switch {
 	case k.losses < stormRaces || len(own) == 0:
 		k.pacer.endClaim()
-		k.pacer.claim = nil
 	case k.pacer.claim == nil:
 		_ = k.pacer.runStep(ctx, pacing.Step{Act: pacing.Claim}, nil) // this step can't fail
 	}

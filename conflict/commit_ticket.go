@@ -10,14 +10,13 @@ import (
 // A ticket coordinates a caller with the group that its transaction is in.
 type ticket struct {
 	ctx   context.Context
-	done  chan struct{} // closed when the answer is delivered
+	done  chan struct{} // closed when the member has its answer
 	bytes int           // size of the member's own commit
 
 	dequeued atomic.Pointer[time.Time] // when its group began, or its caller left; nil until then
 
 	mu      sync.Mutex
 	unknown *OutcomeUnknownError // about the write or offer that has the member; nil if none can take effect
-	decided bool                 // the member has its answer, which may not be delivered yet
 }
 
 // beginWrite marks the member as about to be written. It returns false if the caller has left, or is about to: its
@@ -39,18 +38,10 @@ func (t *ticket) endWrite() {
 	t.unknown = nil
 }
 
-// hold records that the member has its answer. Only a caller whose context ends gets it before it is delivered.
-func (t *ticket) hold() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.decided = true
-}
-
 // deliver passes the answer to the caller, if the caller is still waiting.
 func (t *ticket) deliver() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.decided = true
 	close(t.done)
 }
 
@@ -59,8 +50,10 @@ func (t *ticket) deliver() {
 func (t *ticket) leave() (err error, left bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.decided {
+	select {
+	case <-t.done:
 		return nil, false
+	default:
 	}
 	if t.unknown != nil {
 		t.unknown.Err = t.ctx.Err()

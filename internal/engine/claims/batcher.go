@@ -72,6 +72,8 @@ func (b *Batcher) newSharedClaim() *sharedClaim {
 
 // hold keeps a shared claim until its last member has left.
 func (b *Batcher) hold(ctx context.Context, s *sharedClaim) {
+	b.line.Callers.Hold()
+	defer b.line.Callers.Release()
 	defer s.claim.End()
 	if s.claim.Raise(ctx) == nil { // otherwise the members race on
 		b.line.await(ctx, s.claim.name, &retry.Budget{}, s.claim.Waited)

@@ -24,6 +24,7 @@
 //	Line    one for each committer      the claims of others
 //	Claim   one for each wait           a claim of this process
 //	Batcher one for each committer      claims that changes of different keys share
+//	Callers one for each committer      the calls in progress, of which the last waits for withdrawals
 //
 // Nothing here affects what is committed. Claims are advice, and errors of the store make them void. The exception is a
 // pause, which lapses only if a listing shows that it wasn't renewed. So its holder knows of each lapse.

@@ -47,6 +47,8 @@ const (
 
 // A Line is the queue of a table's claims, as one writer knows it. It is safe for concurrent use.
 type Line struct {
+	Callers Callers
+
 	store     logstore.Store
 	clock     retry.Clock
 	writer    *pacing.Writer
