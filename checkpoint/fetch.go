@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
@@ -21,10 +22,32 @@ type storedRows struct {
 	rows []int64
 }
 
-// A wantedAdd is a row to read, and the place for its line.
+// A wantedAdd is a row to read, and the place for the result.
 type wantedAdd struct {
-	row  int64
-	line *[]byte
+	row    int64
+	result *fetchedAdd
+}
+
+// A fetchedAdd has an add in one of two forms. It is empty until the add has been read.
+type fetchedAdd struct {
+	line []byte
+	add  *action.Add
+}
+
+// An addReader reads the add in a row. The result is empty if the add needs a struct that the plan leaves out.
+type addReader func(r *seeker, row int64) (fetchedAdd, error)
+
+func asLine(r *seeker, row int64) (fetchedAdd, error) {
+	line, err := r.lineAt(row)
+	return fetchedAdd{line: bytes.Clone(line)}, err
+}
+
+func asAction(r *seeker, row int64) (fetchedAdd, error) {
+	if _, err := r.pathAt(row); err != nil {
+		return fetchedAdd{}, err
+	}
+	add, err := r.addAt(row)
+	return fetchedAdd{add: add}, err
 }
 
 // A fetchTask reads adds of one row group.
@@ -38,10 +61,36 @@ type fetchTask struct {
 
 // ReadAll implements [storedadds.Selection].
 func (s *storedRows) ReadAll(ctx context.Context, all []storedadds.Selection) ([][]byte, error) {
-	lines, groups := byRowGroup(all)
+	results, err := s.c.fetchAll(ctx, all, asLine)
+	if err != nil {
+		return nil, err
+	}
+	lines := make([][]byte, len(results))
+	for i, r := range results {
+		lines[i] = r.line
+	}
+	return lines, nil
+}
+
+// DecodeAll implements [storedadds.Selection].
+func (s *storedRows) DecodeAll(ctx context.Context, all []storedadds.Selection) ([]*action.Add, error) {
+	results, err := s.c.fetchAll(ctx, all, asAction)
+	if err != nil {
+		return nil, err
+	}
+	adds := make([]*action.Add, len(results))
+	for i, r := range results {
+		adds[i] = r.add
+	}
+	return adds, nil
+}
+
+// fetchAll returns the adds of some selections, in order.
+func (c *Checkpoint) fetchAll(ctx context.Context, all []storedadds.Selection, as addReader) ([]fetchedAdd, error) {
+	results, groups := byRowGroup(all)
 	var mode fetchMode
 	for len(groups) > 0 {
-		err := s.c.fetchAdds(ctx, groups, mode)
+		err := c.fetchAdds(ctx, groups, mode, as)
 		switch {
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("checkpoint: %w", ctx.Err())
@@ -54,16 +103,16 @@ func (s *storedRows) ReadAll(ctx context.Context, all []storedadds.Selection) ([
 		}
 		groups = unread(groups)
 	}
-	return lines, nil
+	return results, nil
 }
 
-// byRowGroup returns the places for the lines of selections, and a task for each row group that fills them.
-func byRowGroup(all []storedadds.Selection) (lines [][]byte, groups []*fetchTask) {
+// byRowGroup returns the places for the adds of selections, and a task for each row group that fills them.
+func byRowGroup(all []storedadds.Selection) (results []fetchedAdd, groups []*fetchTask) {
 	total := 0
 	for _, s := range all {
 		total += len(s.(*storedRows).rows)
 	}
-	lines = make([][]byte, total)
+	results = make([]fetchedAdd, total)
 	next := 0
 	known := map[rowGroup]*fetchTask{}
 	for _, one := range all {
@@ -75,26 +124,26 @@ func byRowGroup(all []storedadds.Selection) (lines [][]byte, groups []*fetchTask
 			groups = append(groups, g)
 		}
 		for _, row := range s.rows {
-			g.adds = append(g.adds, wantedAdd{row: row, line: &lines[next]})
+			g.adds = append(g.adds, wantedAdd{row: row, result: &results[next]})
 			next++
 		}
 	}
 	for _, g := range groups {
 		slices.SortFunc(g.adds, func(a, b wantedAdd) int { return cmp.Compare(a.row, b.row) })
 	}
-	return lines, groups
+	return results, groups
 }
 
-// unread drops the adds that have their line, and the row groups that have no others.
+// unread drops the adds that have been read, and the row groups that have no others.
 func unread(groups []*fetchTask) []*fetchTask {
 	for _, g := range groups {
-		g.adds = slices.DeleteFunc(g.adds, func(a wantedAdd) bool { return *a.line != nil })
+		g.adds = slices.DeleteFunc(g.adds, func(a wantedAdd) bool { return a.result.line != nil || a.result.add != nil })
 	}
 	return slices.DeleteFunc(groups, func(g *fetchTask) bool { return len(g.adds) == 0 })
 }
 
 // fetchAdds reads the adds of row groups. These may belong to other checkpoints, but the limits of c apply.
-func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fetchMode) error {
+func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fetchMode, as addReader) error {
 	if err := planFetches(ctx, groups, mode); err != nil {
 		return err
 	}
@@ -111,7 +160,7 @@ func (c *Checkpoint) fetchAdds(ctx context.Context, groups []*fetchTask, mode fe
 	for _, g := range groups {
 		workers = min(workers, limit.readers(seekerBytes(g.recall(g.plan.chunks), g.hasFewAdds())))
 	}
-	read := func(ctx context.Context, t *fetchTask) (struct{}, error) { return struct{}{}, t.read(ctx) }
+	read := func(ctx context.Context, t *fetchTask) (struct{}, error) { return struct{}{}, t.read(ctx, as) }
 	for _, err := range stopping(ordered.Map(ctx, workers, tasks, read, nil), stop) {
 		if err != nil {
 			return err
@@ -166,8 +215,8 @@ func (t *fetchTask) rows() []int64 {
 	return rows
 }
 
-// read sets the lines of the task's adds, except of those that need a struct which the plan leaves out.
-func (t *fetchTask) read(ctx context.Context) (err error) {
+// read sets the results of the task's adds.
+func (t *fetchTask) read(ctx context.Context, as addReader) (err error) {
 	defer t.pages.release()
 	defer recovered(t.file.name, &err)
 	r := newSeeker(t.plan)
@@ -186,14 +235,15 @@ func (t *fetchTask) read(ctx context.Context) (err error) {
 			return err
 		}
 		if i > 0 && add.row == t.adds[i-1].row { // it was selected twice
-			*add.line = bytes.Clone(*t.adds[i-1].line)
+			first := t.adds[i-1].result
+			*add.result = fetchedAdd{line: bytes.Clone(first.line), add: first.add}
 			continue
 		}
-		line, err := r.lineAt(add.row)
+		result, err := as(r, add.row)
 		if err != nil {
 			return err
 		}
-		*add.line = bytes.Clone(line)
+		*add.result = result
 	}
 	return nil
 }

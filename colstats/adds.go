@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -82,6 +83,21 @@ func (s AddSource) Select(rows []int) Selection {
 // come from any checkpoints and commits. ReadAdds reads only their pages, and requests these together. It is safe
 // for concurrent use.
 func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
+	clone := func(line []byte) ([]byte, error) { return bytes.Clone(line), nil }
+	return readSelected(ctx, selections, storedadds.Selection.ReadAll, clone)
+}
+
+// decodeAdds is like ReadAdds, but returns actions. No add may be selected twice.
+func decodeAdds(ctx context.Context, selections []Selection) ([]*action.Add, error) {
+	return readSelected(ctx, selections, storedadds.Selection.DecodeAll, storedadds.Parse)
+}
+
+// readSelected returns the selected adds in order. fetch reads the stored ones, and convert takes those in memory.
+func readSelected[Add any](
+	ctx context.Context, selections []Selection,
+	fetch func(storedadds.Selection, context.Context, []storedadds.Selection) ([]Add, error),
+	convert func(line []byte) (Add, error),
+) ([]Add, error) {
 	var stored []storedadds.Selection
 	total := 0
 	for _, s := range selections {
@@ -93,24 +109,28 @@ func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
 		}
 		total += s.n
 	}
-	var read [][]byte
+	var read []Add
 	if len(stored) > 0 {
 		var err error
-		if read, err = stored[0].ReadAll(ctx, stored); err != nil {
+		if read, err = fetch(stored[0], ctx, stored); err != nil {
 			return nil, err
 		}
 	}
-	lines := make([][]byte, 0, total)
+	adds := make([]Add, 0, total)
 	for _, s := range selections {
 		if s.stored != nil {
-			lines = append(lines, read[:s.n]...)
+			adds = append(adds, read[:s.n]...)
 			read = read[s.n:]
 		}
 		for _, line := range s.lines {
-			lines = append(lines, bytes.Clone(line))
+			add, err := convert(line)
+			if err != nil {
+				return nil, err
+			}
+			adds = append(adds, add)
 		}
 	}
-	return lines, nil
+	return adds, nil
 }
 
 // keptLines are the lines of a batch in memory.

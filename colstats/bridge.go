@@ -1,6 +1,9 @@
 package colstats
 
-import "github.com/deltaskip/deltaskip/internal/base/bridge"
+import (
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
+)
 
 func init() {
 	bridge.Register(bridge.Batches[Batch, Raw]{
@@ -12,4 +15,5 @@ func init() {
 		BatchOf: batchOfKept,
 		KeysOf:  keptKeys,
 	})
+	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds})
 }

@@ -36,6 +36,11 @@ type KeptFacts[Batch, Layout, Facts, Keys any] struct {
 	KeysOf  func(entries *Facts, n int) *Keys
 }
 
+// Selections has functions of package colstats, by which the index of files reads adds without a detour through JSON.
+type Selections[Selection, Add any] struct {
+	Decode func(context.Context, []Selection) ([]*Add, error)
+}
+
 // Checkpoints has functions of package checkpoint, for the index of files and for maintenance.
 type Checkpoints[Checkpoint, Entry any] struct {
 	KeptBytes          func(*Checkpoint) int64

@@ -4,6 +4,7 @@ package storedadds
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -71,6 +72,22 @@ func FileOf(add *action.Add) File {
 type Selection interface {
 	// ReadAll returns the adds of all selections in order, as lines of JSON. The receiver only provides the method.
 	ReadAll(ctx context.Context, all []Selection) ([][]byte, error)
+	// DecodeAll is like ReadAll, but returns what [Parse] would make of the lines. If an add is selected twice,
+	// both places get the same pointer.
+	DecodeAll(ctx context.Context, all []Selection) ([]*action.Add, error)
+}
+
+// Parse returns the add in a line of JSON.
+func Parse(line []byte) (*action.Add, error) {
+	a, err := action.Parse(line)
+	if err != nil {
+		return nil, err
+	}
+	add, ok := a.(*action.Add)
+	if !ok {
+		return nil, fmt.Errorf("a %s where an add should be", a.Name())
+	}
+	return add, nil
 }
 
 // Fields say what a scan decodes of the adds that survive. It does so in its last step, while it has the pages of

@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -15,6 +16,7 @@ var (
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()
+	selectionOps  = bridge.Of[bridge.Selections[colstats.Selection, action.Add]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	viewOps       = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )

@@ -14,20 +14,8 @@ type addCache struct {
 	limit int64
 
 	mu   sync.RWMutex
-	adds map[int]storedAdd // by position
+	adds map[int]storedAdd // by position; only lines
 	used int64
-}
-
-// A storedAdd is an add of the checkpoint.
-type storedAdd struct {
-	line []byte
-	key  key
-}
-
-func (a storedAdd) bytes() int64 { return int64(cap(a.line)) + bytesPerEntry }
-
-func (a storedAdd) survivor(hit bounds.Hit) survivor {
-	return survivor{line: a.line, key: a.key, all: hit.All}
 }
 
 // get returns a survivor for each hit, and the positions of the files whose survivors lack their adds.
@@ -61,11 +49,16 @@ func (c *addCache) split(files []int) (cached map[int]storedAdd, missing []int) 
 }
 
 // put keeps adds, unless they alone exceed the limit: one wide read must not evict what the narrow ones use.
-func (c *addCache) put(adds map[int]storedAdd) {
-	var bytes int64
-	for _, add := range adds {
-		bytes += add.bytes()
+func (c *addCache) put(decoded map[int]storedAdd) {
+	if bytesOf(decoded) > c.limit { // their lines would be even longer
+		return
 	}
+	adds := make(map[int]storedAdd, len(decoded))
+	var buffer []byte
+	for file, add := range decoded {
+		adds[file] = add.asLine(&buffer)
+	}
+	bytes := bytesOf(adds)
 	if bytes > c.limit {
 		return
 	}
@@ -81,6 +74,13 @@ func (c *addCache) put(adds map[int]storedAdd) {
 			c.used += add.bytes()
 		}
 	}
+}
+
+func bytesOf(adds map[int]storedAdd) (bytes int64) {
+	for _, add := range adds {
+		bytes += add.bytes()
+	}
+	return bytes
 }
 
 // largeAddBytes is the size of an add with the statistics of 32 columns, rounded up.

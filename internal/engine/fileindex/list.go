@@ -56,17 +56,13 @@ func visitLines(ctx context.Context, b *colstats.Batch, r vectorized.Result, vis
 	if len(rows) == 0 {
 		return nil
 	}
-	lines, err := colstats.ReadAdds(ctx, []colstats.Selection{b.Adds().Select(rows)})
+	adds, err := selectionOps.Decode(ctx, []colstats.Selection{b.Adds().Select(rows)})
 	if err != nil {
 		return err
 	}
 	var file storedadds.File
 	for i, row := range rows {
-		s := survivor{line: lines[i]}
-		if err := s.parse(); err != nil {
-			return err
-		}
-		file = storedadds.FileOf(s.add)
+		file = storedadds.FileOf(adds[i])
 		if err := visit(&file, r.Verdict(row)); err != nil {
 			return err
 		}

@@ -75,16 +75,28 @@ func (s *stored) streamAlike(ctx context.Context, selections []*selection, faile
 		}
 		first += b.Len()
 	}
-	adds, err := readAdds(ctx, wanted, files)
+	adds, err := decodeAdds(ctx, wanted, files)
 	if err != nil {
 		return err
 	}
-	for _, one := range selections {
-		for _, hit := range hits[one] {
+	distribute(adds, hits)
+	return nil
+}
+
+// distribute gives each selection the adds of its hits.
+func distribute(adds map[int]storedAdd, hits map[*selection][]bounds.Hit) {
+	var wanted []int
+	for _, own := range hits {
+		for _, hit := range own {
+			wanted = append(wanted, hit.File)
+		}
+	}
+	share(adds, wanted)
+	for one, own := range hits {
+		for _, hit := range own {
 			one.files = append(one.files, adds[hit.File].survivor(hit))
 		}
 	}
-	return nil
 }
 
 // pruneForAll returns a [checkpoint.Scan].Prune that keeps what any of the selections may need.

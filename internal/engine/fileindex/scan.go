@@ -2,7 +2,6 @@ package fileindex
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 
@@ -102,7 +101,7 @@ func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([
 	if err != nil {
 		return nil, err
 	}
-	return survivors, readLines(ctx, survivors, selections...)
+	return survivors, readAdds(ctx, survivors, selections...)
 }
 
 // appendSurvivors appends some rows of a batch. It also selects those whose adds the stream hasn't decoded.
@@ -125,15 +124,15 @@ func appendSurvivors(
 	return survivors, b.Adds().Select(unread)
 }
 
-// readLines sets the lines of the survivors that have no add. unread selects these.
-func readLines(ctx context.Context, survivors []survivor, unread ...colstats.Selection) error {
-	lines, err := colstats.ReadAdds(ctx, unread)
+// readAdds sets the adds of the survivors that have none. unread selects these.
+func readAdds(ctx context.Context, survivors []survivor, unread ...colstats.Selection) error {
+	adds, err := selectionOps.Decode(ctx, unread)
 	if err != nil {
 		return err
 	}
 	for i := range survivors {
 		if s := &survivors[i]; s.add == nil {
-			s.line, lines = lines[0], lines[1:]
+			s.add, adds = adds[0], adds[1:]
 		}
 	}
 	return nil
@@ -157,13 +156,9 @@ func (s *survivor) parse() error {
 	if s.add != nil {
 		return nil
 	}
-	a, err := action.Parse(s.line)
+	add, err := storedadds.Parse(s.line)
 	if err != nil {
 		return err
-	}
-	add, ok := a.(*action.Add)
-	if !ok {
-		return fmt.Errorf("a %s where an add should be", a.Name())
 	}
 	s.add = add
 	s.line = nil

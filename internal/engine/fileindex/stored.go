@@ -148,8 +148,8 @@ func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error
 		return nil, err
 	}
 	for i, hit := range hits {
-		if add, ok := read[hit.File]; ok {
-			survivors[i] = add.survivor(hit)
+		if survivors[i].line == nil { // any other add that was read may belong to another selection
+			survivors[i] = read[hit.File].survivor(hit)
 		}
 	}
 	return survivors, nil
@@ -169,6 +169,7 @@ func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, 
 	}
 	s.cache.put(adds)
 	maps.Copy(adds, cached)
+	share(adds, slices.Concat(wanted...))
 	return adds, nil
 }
 
@@ -207,25 +208,7 @@ func (s *stored) read(ctx context.Context, files []int) (map[int]storedAdd, erro
 			selections = append(selections, batch.adds.Select(rows))
 		}
 	}
-	adds, err := readAdds(ctx, selections, files)
+	adds, err := decodeAdds(ctx, selections, files)
 	s.noteRead(err)
 	return adds, err
-}
-
-// readAdds returns the selected adds by position. files has a position for each of them.
-func readAdds(ctx context.Context, selections []colstats.Selection, files []int) (map[int]storedAdd, error) {
-	lines, err := colstats.ReadAdds(ctx, selections)
-	if err != nil {
-		return nil, err
-	}
-	adds := make(map[int]storedAdd, len(files))
-	var scanner colstats.Line
-	for i, file := range files {
-		k, err := keyOfAdd(lines[i], &scanner)
-		if err != nil {
-			return nil, err
-		}
-		adds[file] = storedAdd{line: lines[i], key: k}
-	}
-	return adds, nil
 }
