@@ -1,10 +1,13 @@
 // Package deletionvector is for programs that delete or read the rows of data files themselves. A deletion vector is
-// the set of row positions that were deleted from one data file.
+// the set of row positions that were deleted from one data file, as a roaring bitmap.
 //
 // Call [Load] for the vector of an add action, or [Of] for a new one. A [Vector] is immutable, and nil is the empty
 // one. To delete rows in a transaction, pass their vector to Engine.MarkRows of package conflict. [Pack] encodes
 // vectors without that help. This package writes no files: write and sync the packed ones before a commit refers to
 // them.
+//
+// [Merge] unites the vectors that two concurrent transactions have made for one file, and reports the rows that both
+// have deleted. [Rebase] moves deleted rows to the file that a compaction has made.
 package deletionvector
 
 // Design notes

@@ -24,7 +24,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: oldstable # as in the checks
+          go-version: stable # it has the newest time zones; the job other-go has tested it
           check-latest: true # patch releases have the security fixes
           cache: false # a release is built from its sources alone
       - name: The listings have all of this release's API
