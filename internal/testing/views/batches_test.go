@@ -290,6 +290,49 @@ func TestOpenedCommitterHasBatchesThatChecksumFilesLeaveOut(t *testing.T) {
 	})
 }
 
+// No commit can be overwritten in this store, so only the missing list makes a process ask the log.
+func TestTrustedChecksumFileWithoutBatchesHidesNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		store := create(t, &storetest.Mem{})
+		expiring := map[string]string{"delta.setTransactionRetentionDuration": "interval 7 days"}
+		must(open(t, store).SetProperties(ctx, expiring))
+		check(appender(t, store)(batch("app", 1)))
+		synctest.Wait()
+
+		if must(open(t, store).LastBatch(ctx, "app")) == nil {
+			t.Error("LastBatch lacks the batch")
+		}
+		if must(open(t, store).LastBatches(ctx))["app"] == nil {
+			t.Error("LastBatches lacks the batch")
+		}
+		if must(openCommitter(t, store).Index().Begin(ctx)).Txns["app"] == nil {
+			t.Error("the index's transaction lacks the batch")
+		}
+		for _, newSender := range senders {
+			wantRefused(t, newSender(t, store), "app", 1)
+		}
+	})
+}
+
+// A source that resumes by Txns would skip the lost batch, and send the other one twice.
+func TestIndexBeginsWithTheBatchesOfTheLog(t *testing.T) {
+	inStores(t, "overwritten", func(t *testing.T, store logstore.Store) {
+		send := appender(t, store)
+		for _, actions := range [][]action.Action{batch("app", 1), nil} {
+			check(send(actions))
+			synctest.Wait()
+		}
+		check(store.Delete(t.Context(), checksumName(1)))
+		overwriteWithBatch(t, store, 1)
+
+		txn := must(openCommitter(t, store).Index().Begin(t.Context()))
+		if txn.Txns["app"] != nil || txn.Txns["stream"] == nil {
+			t.Errorf("the batches are %v", txn.Txns)
+		}
+	})
+}
+
 // The event asks the program to change, and this program does nothing wrong.
 func TestConfirmingBatchesReportsNoScan(t *testing.T) {
 	inStores(t, "table", func(t *testing.T, store logstore.Store) {
