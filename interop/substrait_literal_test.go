@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"math"
 	"reflect"
 	"testing"
 
@@ -38,6 +39,49 @@ func TestTimestampsWithoutAPrecision(t *testing.T) {
 		}
 		if got, ok := value(&literal); ok != tt.ok || !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: got %v, %t; want %v, %t", name, got, ok, tt.want, tt.ok)
+		}
+	}
+}
+
+// After an overflow, a predicate would compare with another time.
+func TestATimestampThatOverflowsHasNoValue(t *testing.T) {
+	for precision, unit := range map[int32]int64{0: 1_000_000, 3: 1000} {
+		for n, fits := range map[int64]bool{
+			math.MinInt64/unit - 1: false,
+			math.MinInt64/unit + 1: true,
+			math.MaxInt64/unit - 1: true,
+			math.MaxInt64/unit + 1: false,
+		} {
+			got, ok := micros(&substraitpb.Expression_Literal_PrecisionTimestamp{Precision: precision, Value: n})
+			if ok != fits || ok && got != n*unit {
+				t.Errorf("%d with precision %d: got %d, %t", n, precision, got, ok)
+			}
+		}
+	}
+}
+
+func TestOnlyAValidDecimalHasAValue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		unscaled         byte
+		bytes            int
+		precision, scale int32
+		ok               bool
+	}{
+		"the narrowest":      {9, 16, 1, 0, true},
+		"the widest":         {9, 16, 38, 38, true},
+		"too few bytes":      {9, 15, 1, 0, false},
+		"too many bytes":     {9, 32, 1, 0, false},
+		"no precision":       {0, 16, 0, 0, false},
+		"too much precision": {9, 16, 39, 0, false},
+		"a negative scale":   {9, 16, 1, -1, false},
+		"too large a scale":  {9, 16, 1, 2, false},
+		"too many digits":    {10, 16, 1, 0, false},
+	} {
+		d := &substraitpb.Expression_Literal_Decimal{Precision: tt.precision, Scale: tt.scale}
+		d.Value = make([]byte, tt.bytes)
+		d.Value[0] = tt.unscaled
+		if got, ok := decimalLiteral(d); ok != tt.ok {
+			t.Errorf("%s: got %v, %t", name, got, ok)
 		}
 	}
 }
