@@ -2,6 +2,7 @@ package claims
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"os"
@@ -227,6 +228,31 @@ func TestAnExpiredTokenEndsNoPause(t *testing.T) {
 		unauthorized.Poll(t.Context())
 		if unauthorized.ForVersion(true).Paused {
 			t.Error("a writer waits that could never see the end of the pause")
+		}
+	})
+}
+
+// overloaded fails all listings, but denies none.
+type overloaded struct{ logstore.Store }
+
+func (overloaded) List(context.Context, string, string) iter.Seq2[logstore.Entry, error] {
+	return func(yield func(logstore.Entry, error) bool) { yield(logstore.Entry{}, errors.New("slow down")) }
+}
+
+func TestANewWriterWhoseListingsFailHeedsAnAnnouncedPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		ctx, pause := NewLine(store, nil).Pause(t.Context())
+		if err := pause.Raise(ctx); err != nil {
+			t.Fatal(err)
+		}
+		defer pause.End()
+		l := NewLine(overloaded{store}, nil)
+		l.Poll(t.Context())
+		l.PauseAnnounced(Announcement(ctx))
+		l.Poll(t.Context())
+		if !l.ForVersion(true).Paused {
+			t.Error("the writer may commit")
 		}
 	})
 }
