@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -53,6 +55,24 @@ func TestProtectedAndArchivedBlobsAreDenied(t *testing.T) {
 		err = store.PutIfAbsent(t.Context(), name, []byte("{}"))
 		if !errors.Is(err, logstore.ErrExists) || errors.Is(err, logstore.ErrDenied) {
 			t.Errorf("%s: want a lost race: %v", code, err)
+		}
+	}
+}
+
+// A commit that took such an error for a lost race could be written twice.
+func TestOtherFailuresOfACreateLeaveItsOutcomeUnknown(t *testing.T) {
+	client, err := container.NewClientWithNoCredential("http://127.0.0.1/account/lake", nil) // gets no request
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &backend{container: client}
+	for _, failure := range []error{
+		&azcore.ResponseError{StatusCode: http.StatusInternalServerError, ErrorCode: "OperationTimedOut"},
+		errors.New("connection reset"),
+	} {
+		err := b.writeError(objects.IfAbsent, failure)
+		if !errors.Is(err, logstore.ErrOutcomeUnknown) || errors.Is(err, logstore.ErrExists) {
+			t.Errorf("got %v", err)
 		}
 	}
 }
