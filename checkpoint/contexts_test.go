@@ -52,6 +52,7 @@ func TestEachCallEndsWithItsOwnContext(t *testing.T) {
 		"pruned scan": func(ctx context.Context, c *checkpoint.Checkpoint) error {
 			return scan(ctx, c, checkpoint.Scan{Prune: keepAll})
 		},
+		"unplanned read": checkpoint.ReadUnplanned,
 	} {
 		for answered, finished := int64(0), false; !finished && !t.Failed(); answered++ {
 			synctest.Test(t, func(t *testing.T) {

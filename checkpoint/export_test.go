@@ -1,6 +1,10 @@
 package checkpoint
 
-import "github.com/deltaskip/deltaskip/internal/parquet/encoder"
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
+)
 
 // SmallPages makes Write begin a new page every few rows, or restores the default.
 func SmallPages(small bool) {
@@ -23,3 +27,9 @@ func ReadInSmallPieces(held int64) (restore func()) {
 
 // SetAheadBytes changes Options.AheadBytes.
 func (c *Checkpoint) SetAheadBytes(n int64) { c.o.AheadBytes = n }
+
+// ReadUnplanned makes a read for which nothing was fetched ahead.
+func ReadUnplanned(ctx context.Context, c *Checkpoint) error {
+	_, err := c.files[0].during(beginCall(ctx)).PageReader().ReadAt(make([]byte, 1), 0)
+	return err
+}

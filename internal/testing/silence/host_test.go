@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -151,6 +152,36 @@ func TestPanicDuringACommitIsAnUnknownOutcome(t *testing.T) {
 		defer table.Close()
 		_, err = appendOne(ctx, table)
 		if _, ok := errors.AsType[*conflict.PanicError](err); !ok || !errors.Is(err, deltaskip.ErrOutcomeUnknown) {
+			return fmt.Errorf("the error is %v", err)
+		}
+		return nil
+	})
+}
+
+// A retry would hide the bug behind a commit that succeeds.
+func TestPanicWhileReadingAWinnerFailsTheCommit(t *testing.T) {
+	inBubble(t, Case{}, func(ctx context.Context) error {
+		const winner = `{"commitInfo":{"operation":"WRITE"}}` + "\n"
+		mem := new(storetest.Mem)
+		var panicsLeft atomic.Int64
+		store := newHostStore(mem, func(ctx context.Context, c storetest.Call, do func() error) error {
+			switch {
+			case !strings.HasSuffix(c.Name, "01.json"):
+			case c.Op == storetest.PutIfAbsent:
+				_ = mem.PutIfAbsent(ctx, c.Name, []byte(winner))
+				panicsLeft.Store(5) // more than the reads of one attempt
+			case panicsLeft.Add(-1) >= 0:
+				bugOfTheStore()
+			}
+			return do()
+		})
+		table, err := deltaskip.CreateFor[Row](ctx, store, deltaskip.Definition{}, quiet)
+		if err != nil {
+			return err
+		}
+		defer table.Close()
+		_, err = appendOne(ctx, table)
+		if _, ok := errors.AsType[*conflict.PanicError](err); !ok {
 			return fmt.Errorf("the error is %v", err)
 		}
 		return nil
