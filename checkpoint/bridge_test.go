@@ -6,14 +6,16 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
-	replayOps   = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
-	snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+	replayOps    = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+	selectionOps = bridge.Of[bridge.Selections[colstats.Selection, action.Add]]()
+	snapshotOps  = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 )
 
 // briefRemoves returns the brief tombstones of the newest version.

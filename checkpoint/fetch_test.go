@@ -67,7 +67,21 @@ func checkRandomAdds(t *testing.T, rnd *rand.Rand, c *checkpoint.Checkpoint, see
 			if err != nil || !slices.EqualFunc(got, want, bytes.Equal) {
 				t.Errorf("%d selected adds differ from those of Adds: %v", n, err)
 			}
+			checkFetchedActions(t, some, want)
 		})
+	}
+}
+
+// checkFetchedActions compares the adds that a fetch decodes from their columns with the parsed lines.
+func checkFetchedActions(t *testing.T, selections []colstats.Selection, lines [][]byte) {
+	t.Helper()
+	adds, err := selectionOps.Decode(t.Context(), selections)
+	isLine := func(add *action.Add, line []byte) bool {
+		want, err := action.Parse(line)
+		return err == nil && reflect.DeepEqual(add, want)
+	}
+	if err != nil || !slices.EqualFunc(adds, lines, isLine) {
+		t.Errorf("%d fetched actions differ from the %d lines: %v", len(adds), len(lines), err)
 	}
 }
 
@@ -188,6 +202,7 @@ func TestReadAddsMixesTextsStructsAndCommits(t *testing.T) {
 	if err != nil || fmt.Sprintf("%s", got) != fmt.Sprint(want) {
 		t.Errorf("got %s, %v", got, err)
 	}
+	checkFetchedActions(t, all, got)
 	if _, err := colstats.ReadAdds(t.Context(), []colstats.Selection{commit.Select([]int{1})}); err == nil {
 		t.Error("a row outside the batch has no error")
 	}

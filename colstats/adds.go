@@ -87,7 +87,7 @@ func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
 	return readSelected(ctx, selections, storedadds.Selection.ReadAll, clone)
 }
 
-// decodeAdds is like ReadAdds, but returns actions. No add may be selected twice.
+// decodeAdds is like ReadAdds, but returns actions. Two selections of one add may get the same pointer.
 func decodeAdds(ctx context.Context, selections []Selection) ([]*action.Add, error) {
 	return readSelected(ctx, selections, storedadds.Selection.DecodeAll, storedadds.Parse)
 }

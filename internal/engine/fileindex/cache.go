@@ -50,17 +50,19 @@ func (c *addCache) split(files []int) (cached map[int]storedAdd, missing []int) 
 
 // put keeps adds, unless they alone exceed the limit: one wide read must not evict what the narrow ones use.
 func (c *addCache) put(decoded map[int]storedAdd) {
-	if bytesOf(decoded) > c.limit { // their lines would be even longer
+	bytes := bytesOf(decoded)
+	if bytes > c.limit { // their lines would be even longer
 		return
 	}
 	adds := make(map[int]storedAdd, len(decoded))
 	var buffer []byte
 	for file, add := range decoded {
-		adds[file] = add.asLine(&buffer)
-	}
-	bytes := bytesOf(adds)
-	if bytes > c.limit {
-		return
+		encoded := add.asLine(&buffer)
+		bytes += encoded.bytes() - add.bytes() // the lower bound becomes exact, one add at a time
+		if bytes > c.limit {
+			return
+		}
+		adds[file] = encoded
 	}
 	c.shrinkTo(c.limit - bytes)
 	c.mu.Lock()

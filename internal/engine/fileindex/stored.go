@@ -167,9 +167,9 @@ func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, 
 	if err != nil {
 		return nil, err
 	}
+	share(adds, slices.Concat(wanted...)) // first, so that the cache takes the same lines
 	s.cache.put(adds)
 	maps.Copy(adds, cached)
-	share(adds, slices.Concat(wanted...))
 	return adds, nil
 }
 

@@ -61,7 +61,7 @@ func share(adds map[int]storedAdd, wanted []int) {
 	slices.Sort(wanted)
 	var buffer []byte
 	for i, file := range wanted {
-		if i > 0 && file == wanted[i-1] {
+		if i > 0 && file == wanted[i-1] && adds[file].decoded != nil {
 			adds[file] = adds[file].asLine(&buffer)
 		}
 	}

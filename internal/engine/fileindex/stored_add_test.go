@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"reflect"
 	"strings"
@@ -15,8 +16,10 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -110,6 +113,9 @@ func TestOnlyKeptAndSharedAddsBecomeLines(t *testing.T) {
 		if shared := file == 1; (add.decoded == nil) != shared || (add.line != nil) != shared {
 			t.Errorf("file %d has the wrong form: %+v", file, add)
 		}
+		if add.line != nil && &add.line[0] != &s.cache.adds[file].line[0] {
+			t.Errorf("file %d was encoded twice", file)
+		}
 	}
 	kept := s.cache.bytes()
 
@@ -122,5 +128,85 @@ func TestOnlyKeptAndSharedAddsBecomeLines(t *testing.T) {
 	s.cache.put(wide)
 	if got := s.cache.bytes(); got != kept || kept == 0 {
 		t.Errorf("the cache has %d bytes, and had %d", got, kept)
+	}
+}
+
+// Tags and inline vectors make a line much longer than its lower bound.
+func TestCacheStopsEncodingAtItsLimit(t *testing.T) {
+	const files = 1000
+	tags := map[string]*string{"note": new(strings.Repeat("x", 1000))}
+	adds := map[int]storedAdd{}
+	for file := range files {
+		adds[file] = storedAdd{decoded: &action.Add{Path: "f", Tags: tags}}
+	}
+	c := addCache{limit: bytesOf(adds) + 10_000}
+	if n := testing.AllocsPerRun(3, func() { c.put(adds) }); n >= files || c.bytes() > 0 {
+		t.Errorf("%v allocations, and %d bytes in the cache", n, c.bytes())
+	}
+}
+
+// A fetch lacks the adds that were cached. An empty entry for one could take its place after an eviction.
+func TestSharingInventsNoAdd(t *testing.T) {
+	adds := map[int]storedAdd{}
+	share(adds, []int{7, 7})
+	if len(adds) > 0 {
+		t.Errorf("got %v", adds)
+	}
+}
+
+// A checkpoint in JSON may spell its adds in any way.
+func TestBothFormsOfAnAddAgreeWithItsText(t *testing.T) {
+	const vector = `,"deletionVector":{"storageType":"u","pathOrInlineDv":"x\u003c"`
+	paths := []string{`a`, `a%20b`, `a b`, `\u00e9\/é`, `a,`, `,\"partitionValues\":{}`}
+	members := []string{
+		``, `,"partitionValues":{}`, `,"partitionValues":null`, `,"partitionValues":{"p":null,"q":""}`,
+		`,"future":{"a":1,"partitionValues":{}}`, `,"dataChange":false,"stats":"","tags":{},"clusteringProvider":""`,
+		`,"stats":{},"baseRowId":0,"defaultRowCommitVersion":0`, `},"sibling":{"a":1`, `,"deletionVector":null`,
+		vector + `}`, vector + `,"offset":null}`, vector + `,"offset":-0}`, vector + `,"offset":17,"future":[ 1 ]}`,
+	}
+	builder := colstats.NewBuilder(&colstats.Layout{}, colstats.Options{Lines: true})
+	var scanner colstats.Line
+	var texts [][]byte
+	var rows []int
+	for _, path := range paths {
+		for _, more := range members {
+			text := []byte(`{"add":{"path":"` + path + `"` + more + `}}`)
+			must(0, builder.AppendLine(text, &scanner))
+			rows = append(rows, len(texts))
+			texts = append(texts, text)
+		}
+	}
+	batch := builder.Flush()
+	defer batch.Release()
+	adds := must(decodeAdds(t.Context(), []colstats.Selection{batch.Adds().Select(rows)}, rows))
+	for row, text := range texts {
+		encoded := adds[row].asLine(new([]byte))
+		if !reflect.DeepEqual(must(storedadds.Parse(encoded.line)), adds[row].decoded) {
+			t.Errorf("%s became %s", text, encoded.line)
+		}
+		if encoded.key != must(keyOfAdd(text, &scanner)) {
+			t.Errorf("%s has another key in a commit", text)
+		}
+	}
+}
+
+// One selection finds file 1 in the cache. After an eviction, their common fetch decodes it for another selection.
+// Select would hide a missing add, because it scans the log after an error.
+func TestSelectionTakesOnlyTheAddsThatItLacked(t *testing.T) {
+	h := newHistory(t, 1)
+	want := h.foreignCheckpoint("long")
+	o := newOwner(h, 0)
+	o.requests("c0 < 0")
+	s := o.generation().stored
+	must(s.fetch(t.Context(), [][]int{{1}}))
+	fetched := must(s.read(t.Context(), []int{1, 2}))
+	s.fewAdds.Read = func(context.Context, [][]int) (map[int]storedAdd, error) { return fetched, nil }
+
+	got := must(parse(must(s.adds(t.Context(), []bounds.Hit{{File: 1}, {File: 2}}))))
+	if got[0].Add == fetched[1].decoded || !reflect.DeepEqual(got[0].Add, want[1]) {
+		t.Error("file 1 isn't from the cache")
+	}
+	if got[1].Add != fetched[2].decoded {
+		t.Error("file 2 isn't from the fetch")
 	}
 }
