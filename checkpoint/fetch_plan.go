@@ -279,6 +279,7 @@ func newRanges(chunks []leaf.Chunk, rows []int64, picks bool) iter.Seq2[int, []a
 	return func(yield func(int, []ahead.Range) bool) {
 		var needed []ahead.Range
 		ends := make([]int64, len(chunks)) // the rows before these need no further page
+		counters := make([]leaf.ValueCounter, len(chunks))
 		listed := map[ahead.Range]bool{}
 		for n := 0; n < len(rows); n++ {
 			row := rows[n]
@@ -288,7 +289,7 @@ func newRanges(chunks []leaf.Chunk, rows []int64, picks bool) iter.Seq2[int, []a
 				c := &chunks[i]
 				switch {
 				case picks:
-					needed = c.PickedRanges(needed, row)
+					needed = c.PickedRanges(needed, row, &counters[i])
 				case n == 0 || c.Located() && c.Reach(row+1) > ends[i]:
 					needed = c.Ranges(needed, row, row+1)
 					ends[i] = c.PageEnd(row + 1)

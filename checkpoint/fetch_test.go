@@ -408,7 +408,7 @@ func TestStructOnlyCheckpointHasSmallDictionaries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if needed := ahead.Total(chunks[0].PickedRanges(nil, 5000)); needed > 32<<10 {
+	if needed := ahead.Total(chunks[0].PickedRanges(nil, 5000, new(leaf.ValueCounter))); needed > 32<<10 {
 		t.Errorf("one value takes %d bytes", needed)
 	}
 }

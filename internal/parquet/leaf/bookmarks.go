@@ -118,8 +118,27 @@ func (c *chunkMarks) put(offset int64, page markedPage) {
 	b.bytes = bytes
 }
 
-// PickedRanges is like [Chunk.Ranges], for one row of [File.Pick].
-func (c *Chunk) PickedRanges(dst []ahead.Range, row int64) []ahead.Range {
+// A ValueCounter continues where it has stopped, so that ascending rows decode the levels of a page only once.
+// The zero value is ready for use.
+type ValueCounter struct {
+	page            *markedPage
+	defs            hybrid // after the counted entries
+	entries, values int
+}
+
+// before returns how many values a page has before an entry.
+func (c *ValueCounter) before(page *markedPage, entry int, def uint8) int {
+	if c.page != page || entry < c.entries {
+		*c = ValueCounter{page: page, defs: page.defs}
+	}
+	values, _ := countValues(&c.defs, entry-c.entries, def) // Pick notices an error
+	c.entries = entry
+	c.values += values
+	return c.values
+}
+
+// PickedRanges is like [Chunk.Ranges], for one row of [File.Pick]. Callers reuse the counter for the rows of a chunk.
+func (c *Chunk) PickedRanges(dst []ahead.Range, row int64, counter *ValueCounter) []ahead.Range {
 	if unknown, _ := c.Unlocated(); row >= unknown {
 		return c.Ranges(dst, row, row+1)
 	}
@@ -128,7 +147,7 @@ func (c *Chunk) PickedRanges(dst []ahead.Range, row int64) []ahead.Range {
 	if m == nil {
 		return c.Ranges(dst, row, row+1)
 	}
-	value, _ := countValues(new(m.defs), int(row-p.First), c.Node.Def) // Pick notices an error
+	value := counter.before(m, int(row-p.First), c.Node.Def)
 	before, after := m.around(value)
 	from, to := m.marks[before].stored, m.marks[after].stored
 	return append(dst, ahead.Range{Offset: m.bodyAt + int64(from), Bytes: int64(to - from)})

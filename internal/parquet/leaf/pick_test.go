@@ -196,9 +196,10 @@ func TestBookmarksLimitWhatIsReadAndChecked(t *testing.T) {
 				rows = append(rows, int64(row))
 			}
 		}
+		var counter ValueCounter
 		for _, mark := range p.chunk.marks.get(0).marks {
 			for _, row := range rows[max(int(mark.value)-2, 0):min(int(mark.value)+1, len(rows))] {
-				part := p.chunk.PickedRanges(nil, row)[0]
+				part := p.chunk.PickedRanges(nil, row, &counter)[0]
 				only := make([]byte, len(p.data))
 				copy(only[part.Offset:][:part.Bytes], p.data[part.Offset:])
 				if !p.check(t, only, row) || part.Bytes > page.at.Bytes/2 {
@@ -214,6 +215,26 @@ func TestBookmarksLimitWhatIsReadAndChecked(t *testing.T) {
 			t.Error("the bookmarks count no memory")
 		}
 	}
+}
+
+func TestValueCounterContinuesWithinAPage(t *testing.T) {
+	// Two runs of ten levels each.
+	valuesFirst := &markedPage{defs: newHybrid([]byte{10 << 1, 1, 10 << 1, 0}, 1)}
+	nullsFirst := &markedPage{defs: newHybrid([]byte{10 << 1, 0, 10 << 1, 1}, 1)}
+	var counter ValueCounter
+	check := func(page *markedPage, entry, want int) {
+		t.Helper()
+		if got := counter.before(page, entry, 1); got != want {
+			t.Errorf("%d values before entry %d, want %d", got, entry, want)
+		}
+	}
+	check(valuesFirst, 4, 4)
+	check(valuesFirst, 15, 10)
+	check(valuesFirst, 3, 3)
+	check(nullsFirst, 12, 2)
+	clear(nullsFirst.defs.buf) // a count from the start would now fail
+	check(nullsFirst, 12, 2)
+	check(nullsFirst, 19, 9)
 }
 
 // Invariants 1 and 2.
