@@ -188,6 +188,22 @@ func (p *checkpointPace) watch(ctx, closing context.Context) {
 	}
 }
 
+// compactionDue reports whether the job of automatic compaction runs after a version.
+func (t *Table) compactionDue(version int64) bool {
+	if !compaction.Automatic(t.Head().Metadata) {
+		return false
+	}
+	t.live.Vectors.Watch() // the first poll needs the costs so far
+	return t.firstPoll.Ended(version, logOps.State(t.log).Added.Load())
+}
+
+// compactIfDue starts that job without a commit.
+func (t *Table) compactIfDue() {
+	if version := t.Head().Version; t.compactionDue(version) {
+		t.jobs.compaction.Request(version)
+	}
+}
+
 // compactAfter returns the job of automatic compaction.
 func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64) error {
 	return func(ctx context.Context, version int64) error {

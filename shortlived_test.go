@@ -131,6 +131,25 @@ func TestOnlyTheLastCallWaitsForAWithdrawal(t *testing.T) {
 	})
 }
 
+// Whichever version its only commit gets, the table merges the files that another writer has left.
+func TestATableThatStaysOpenCompacts(t *testing.T) {
+	for left := 16; left < 20; left++ {
+		synctest.Test(t, func(t *testing.T) {
+			store := newOrders(t, "1000")
+			other := open(t, store, Options{NoMaintenance: true})
+			for range left {
+				appendOrder(t, other)
+			}
+			table := open(t, store, Options{})
+			appendOrder(t, table)
+			time.Sleep(2 * time.Minute)
+			if _, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || len(files) != 1 {
+				t.Errorf("%d of %d files are left: %v", len(files), left+1, err)
+			}
+		})
+	}
+}
+
 // The files exist only in the log, and another process holds the lease. So each poll ends with a request for the lease.
 func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 	const writers = 24

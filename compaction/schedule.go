@@ -42,8 +42,6 @@ type Schedule struct {
 // After compacts if that is due, and neither another call nor another process is at it. Call it in the background with
 // each version that you commit, or less often. After an error, the table has the same rows,
 // and a later call tries again.
-//
-// A committer that has added only a few files usually leaves the work to a later call, or to another process.
 func (s *Schedule) After(ctx context.Context, version int64) error {
 	if s.Index == nil || s.Committer == nil {
 		return errors.New("compaction: a Schedule needs an Index and a Committer")
