@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -33,4 +34,36 @@ func TestStartReadsEachCommitOnce(t *testing.T) {
 			t.Errorf("the start read a commit %d times, and took %d round trips", reads, trips)
 		}
 	})
+}
+
+// Most processes skip their first look at the files, but all that stay catch up on it.
+func TestAQuietServiceCompactsAfterItsStart(t *testing.T) {
+	deferred := 0
+	for left := int64(16); left < 20; left++ {
+		synctest.Test(t, func(t *testing.T) {
+			store := remoteStore()
+			other, sent := start(t, store, 1)
+			other.maintainer.close()
+			for id := range left {
+				check(t, sent.send(t.Context(), other, visits{1 + id: 1}))
+			}
+			s, err := openService(t.Context(), store, arrowtest.Allocator(t))
+			check(t, err)
+			defer s.close()
+			check(t, sent.send(t.Context(), s, visits{100: 1}))
+			isCompacted := func() bool { return int64(len(liveFiles(t, s))) < left }
+
+			time.Sleep(startUp / 2)
+			if !isCompacted() {
+				deferred++
+			}
+			time.Sleep(startUp)
+			if !isCompacted() {
+				t.Errorf("%d small files stay", left)
+			}
+		})
+	}
+	if deferred < 2 {
+		t.Errorf("only %d of 4 processes have put off their first compaction", deferred)
+	}
 }
