@@ -28,6 +28,8 @@ type wantedAdd struct {
 	result *fetchedAdd
 }
 
+func (a wantedAdd) isRead() bool { return a.result.line != nil || a.result.add != nil }
+
 // A fetchedAdd has an add in one of two forms. It is empty until the add has been read.
 type fetchedAdd struct {
 	line []byte
@@ -137,7 +139,7 @@ func byRowGroup(all []storedadds.Selection) (results []fetchedAdd, groups []*fet
 // unread drops the adds that have been read, and the row groups that have no others.
 func unread(groups []*fetchTask) []*fetchTask {
 	for _, g := range groups {
-		g.adds = slices.DeleteFunc(g.adds, func(a wantedAdd) bool { return a.result.line != nil || a.result.add != nil })
+		g.adds = slices.DeleteFunc(g.adds, wantedAdd.isRead)
 	}
 	return slices.DeleteFunc(groups, func(g *fetchTask) bool { return len(g.adds) == 0 })
 }
