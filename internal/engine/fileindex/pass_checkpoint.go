@@ -91,6 +91,7 @@ func distribute(adds map[int]storedAdd, hits map[*selection][]bounds.Hit) {
 			wanted = append(wanted, hit.File)
 		}
 	}
+	slices.Sort(wanted)
 	share(adds, wanted)
 	for one, own := range hits {
 		for _, hit := range own {

@@ -20,11 +20,11 @@ type Match struct {
 
 // A survivor is a file that a program has kept.
 type survivor struct {
-	line []byte
-	add  *action.Add // replaces line
-	all  bool
+	add *action.Add
+	all bool
 
 	// Only an index sets the rest.
+	line     []byte // while add is nil
 	key      key
 	added    int64 // the version; 0 for a file of the checkpoint
 	doubtful bool  // see [recent.removedWithoutVector]

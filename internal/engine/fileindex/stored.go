@@ -159,7 +159,7 @@ func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error
 func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, error) {
 	files := slices.Concat(wanted...)
 	slices.Sort(files)
-	cached, missing := s.cache.split(slices.Compact(files))
+	cached, missing := s.cache.split(slices.Compact(slices.Clone(files)))
 	if len(missing) == 0 {
 		return cached, nil
 	}
@@ -167,7 +167,7 @@ func (s *stored) fetch(ctx context.Context, wanted [][]int) (map[int]storedAdd, 
 	if err != nil {
 		return nil, err
 	}
-	share(adds, slices.Concat(wanted...)) // first, so that the cache takes the same lines
+	share(adds, files) // first, so that the cache takes the same lines
 	s.cache.put(adds)
 	maps.Copy(adds, cached)
 	return adds, nil

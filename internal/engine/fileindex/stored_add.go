@@ -3,7 +3,6 @@ package fileindex
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -56,9 +55,8 @@ func decodeAdds(ctx context.Context, selections []colstats.Selection, files []in
 	return adds, nil
 }
 
-// share turns each add into a line if several selections want it. It sorts wanted, which has the positions of all.
+// share turns each add into a line if several selections want it. wanted has all their positions, sorted.
 func share(adds map[int]storedAdd, wanted []int) {
-	slices.Sort(wanted)
 	var buffer []byte
 	for i, file := range wanted {
 		if i > 0 && file == wanted[i-1] && adds[file].decoded != nil {
