@@ -43,7 +43,7 @@ func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o co
 	if err != nil {
 		return nil, err
 	}
-	return parse(survivors)
+	return matchesOf(survivors), nil
 }
 
 // prunedBatches returns the batches of a scan that decodes some fields of the adds that a program keeps.
@@ -138,29 +138,11 @@ func readAdds(ctx context.Context, survivors []survivor, unread ...colstats.Sele
 	return nil
 }
 
-// parse returns the matches for some survivors.
-func parse(survivors []survivor) ([]Match, error) {
+// matchesOf returns the matches for survivors that have their adds.
+func matchesOf(survivors []survivor) []Match {
 	matches := make([]Match, len(survivors))
-	for i := range survivors {
-		s := &survivors[i]
-		if err := s.parse(); err != nil {
-			return nil, err
-		}
+	for i, s := range survivors {
 		matches[i] = Match{Add: s.add, All: s.all}
 	}
-	return matches, nil
-}
-
-// parse sets the add, unless it is set. It drops the line, so that many adds aren't in memory twice.
-func (s *survivor) parse() error {
-	if s.add != nil {
-		return nil
-	}
-	add, err := storedadds.Parse(s.line)
-	if err != nil {
-		return err
-	}
-	s.add = add
-	s.line = nil
-	return nil
+	return matches
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -19,7 +20,7 @@ type selection struct {
 	abandoned atomic.Bool // its caller has returned an error, so a pass may skip it
 }
 
-// advance applies some commits to the selection. v is a view of r.
+// advance applies some commits to the selection, and parses the adds of its files. v is a view of r.
 func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
 	added, err := survivorsOf(ctx, r.log, v.segments, s)
 	if err != nil {
@@ -33,6 +34,20 @@ func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
 		}
 		f.doubtful = f.doubtful || r.removedWithoutVector(f.add, f.added)
 	}
+	return nil
+}
+
+// parse sets the add, unless it is set. It drops the line, so that many adds aren't in memory twice.
+func (s *survivor) parse() error {
+	if s.add != nil {
+		return nil
+	}
+	add, err := storedadds.Parse(s.line)
+	if err != nil {
+		return err
+	}
+	s.add = add
+	s.line = nil
 	return nil
 }
 
@@ -66,6 +81,6 @@ func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program
 		}
 	}
 	a.doubtful = slices.ContainsFunc(s.files, func(f survivor) bool { return f.doubtful })
-	a.matches, err = parse(s.files)
-	return a, err
+	a.matches = matchesOf(s.files)
+	return a, nil
 }

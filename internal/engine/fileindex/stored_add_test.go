@@ -202,11 +202,14 @@ func TestSelectionTakesOnlyTheAddsThatItLacked(t *testing.T) {
 	fetched := must(s.read(t.Context(), []int{1, 2}))
 	s.fewAdds.Read = func(context.Context, [][]int) (map[int]storedAdd, error) { return fetched, nil }
 
-	got := must(parse(must(s.adds(t.Context(), []bounds.Hit{{File: 1}, {File: 2}}))))
-	if got[0].Add == fetched[1].decoded || !reflect.DeepEqual(got[0].Add, want[1]) {
+	got := must(s.adds(t.Context(), []bounds.Hit{{File: 1}, {File: 2}}))
+	if err := got[0].parse(); err != nil {
+		t.Fatal(err)
+	}
+	if got[0].add == fetched[1].decoded || !reflect.DeepEqual(got[0].add, want[1]) {
 		t.Error("file 1 isn't from the cache")
 	}
-	if got[1].Add != fetched[2].decoded {
+	if got[1].add != fetched[2].decoded {
 		t.Error("file 2 isn't from the fetch")
 	}
 }
