@@ -43,6 +43,8 @@ type upkeepState struct {
 
 	outlook upkeep.Outlook
 
+	staleHead atomic.Bool // the next automatic compaction follows a timer instead of a commit
+
 	// Only the job of checkpoints uses these.
 	schedule upkeep.Schedule
 	took     time.Duration // the last checkpoint; 0 if there was none
@@ -200,6 +202,7 @@ func (t *Table) compactionDue(version int64) bool {
 // compactIfDue starts that job without a commit.
 func (t *Table) compactIfDue() {
 	if version := t.Head().Version; t.compactionDue(version) {
+		t.upkeep.staleHead.Store(true)
 		t.jobs.compaction.Request(version)
 	}
 }
@@ -207,6 +210,14 @@ func (t *Table) compactIfDue() {
 // compactAfter returns the job of automatic compaction.
 func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64) error {
 	return func(ctx context.Context, version int64) error {
+		if t.upkeep.staleHead.Swap(false) {
+			if err := t.state.Refresh(ctx); err != nil {
+				return errtext.Errorf("compacting the table: %w", err)
+			}
+			if !compaction.Automatic(t.Head().Metadata) {
+				return nil
+			}
+		}
 		err := auto.After(ctx, version)
 		if err != nil && ctx.Err() != nil {
 			t.state.Report(fmt.Errorf("deltaskip: %w: small files are left: run `deltaskip compact`", ErrUnfinished))

@@ -150,6 +150,27 @@ func TestATableThatStaysOpenCompacts(t *testing.T) {
 	}
 }
 
+func TestADeferredPollSeesThatCompactionWasTurnedOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const left = 16 // the next version defers its poll
+		ctx := t.Context()
+		store := newOrders(t, "1000")
+		other := open(t, store, Options{NoMaintenance: true})
+		for range left {
+			appendOrder(t, other)
+		}
+		appendOrder(t, open(t, store, Options{}))
+		time.Sleep(time.Second)
+		if _, err := other.SetProperties(ctx, map[string]string{"delta.autoOptimize.autoCompact": "false"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute)
+		if _, files, err := other.BeginWhere(ctx, Read{SQL: "true"}); err != nil || len(files) != left+1 {
+			t.Errorf("%d of %d files are left: %v", len(files), left+1, err)
+		}
+	})
+}
+
 // The files exist only in the log, and another process holds the lease. So each poll ends with a request for the lease.
 func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 	const writers = 24
