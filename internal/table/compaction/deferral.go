@@ -61,6 +61,14 @@ func (d *Deferral) StopTimer() {
 	}
 }
 
+// Close stops the timer for good. A commit may still call Ended after its table was closed.
+func (d *Deferral) Close() {
+	d.mu.Lock()
+	d.ended = true
+	d.mu.Unlock()
+	d.StopTimer()
+}
+
 // lotOf maps a version to a number below pollEvery, by Knuth's Fibonacci hashing. Each number comes up at short
 // intervals, also among every second or third version. The remainder of a division would not.
 func lotOf(version int64) int64 {
