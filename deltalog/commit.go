@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/zeebo/xxh3"
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -74,7 +74,7 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	}
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 	if err != nil { // an invalid text may have overwritten a commit, too
-		l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(xxh3.Hash(data)))
+		l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(xxhash.Sum64(data)))
 		return nil, nil, err
 	}
 	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(c.hash))
@@ -92,7 +92,7 @@ func ParseCommit(version int64, entry logstore.Entry, data []byte) (*Commit, err
 func parseCommit(
 	version int64, entry logstore.Entry, data []byte, maxActionBytes int, demand Demand,
 ) (c *Commit, batch *colstats.Batch, err error) {
-	c = &Commit{Version: version, Entry: entry, hash: xxh3.Hash(data)}
+	c = &Commit{Version: version, Entry: entry, hash: xxhash.Sum64(data)}
 	parse := func(_ context.Context, data []byte) (parsedLines, error) {
 		return parsePiece(data, maxActionBytes, nil), nil
 	}

@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/zeebo/xxh3"
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -114,8 +114,8 @@ type chunker struct {
 	selection
 	log   *Log
 	yield func(*chunk, error) bool
-	size  int         // of a full chunk
-	hash  xxh3.Hasher // of the commit that is being replayed
+	size  int           // of a full chunk
+	hash  xxhash.Digest // of the commit that is being replayed
 
 	chunk *chunk
 	start int   // where the current line begins in chunk.text

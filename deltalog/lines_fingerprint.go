@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/zeebo/xxh3"
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -14,9 +14,9 @@ import (
 func (o *openCommit) fingerprint() (ledger.Fingerprint, error) {
 	f := ledger.OfEntry(o.entry)
 	if o.file == nil {
-		return f.WithText(xxh3.Hash(o.text)), nil
+		return f.WithText(xxhash.Sum64(o.text)), nil
 	}
-	hash := xxh3.New()
+	hash := xxhash.New()
 	if _, err := io.Copy(hash, logstore.NewReader(o.file)); err != nil {
 		return f, fmt.Errorf("deltalog: %s: %w", o.name, err)
 	}

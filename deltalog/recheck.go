@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/zeebo/xxh3"
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
@@ -70,7 +70,7 @@ func (l *Log) settle(ctx context.Context, ls *listing, c CommitFile) error {
 		if err != nil {
 			return err
 		}
-		l.state.Ledger.SeeCommit(c.Version, ledger.OfEntry(entry).WithText(xxh3.Hash(text)))
+		l.state.Ledger.SeeCommit(c.Version, ledger.OfEntry(entry).WithText(xxhash.Sum64(text)))
 	}
 	if pair := ls.reversedAt(c.Version); pair != nil && l.state.Ledger.TrustsChecksumsAfter(c.Version) {
 		switch err := l.comparePair(ctx, pair); {

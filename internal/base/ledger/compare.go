@@ -82,7 +82,8 @@ func (f Fingerprint) WithTxnID(id string) Fingerprint {
 	return f
 }
 
-// WithText adds the XXH3 hash of the contents.
+// WithText adds the XXH64 hash of the contents. XXH3 would use AVX-512 for a text of a kilobyte or more. Skylake
+// processors then lower their clock, which slows the whole check, and the caller's own work.
 func (f Fingerprint) WithText(hash uint64) Fingerprint {
 	f.text = hash
 	return f

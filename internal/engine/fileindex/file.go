@@ -5,11 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"math"
 	"sync/atomic"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -30,6 +29,11 @@ type file struct {
 	offset, end, commitBytes int64
 	hash                     uint64
 }
+
+var lineSeed = maphash.MakeSeed()
+
+// lineHash avoids XXH3, because lines can be long: see ledger.Fingerprint.WithText.
+func lineHash(line []byte) uint64 { return maphash.Bytes(lineSeed, line) }
 
 // at reports whether the file is in a version of the table.
 func (f *file) at(version int64) bool { return f.added <= version && version < f.removed.Load() }
@@ -56,7 +60,7 @@ func addedBy(c *deltalog.Commit) ([]*file, error) {
 		if err != nil {
 			return nil, fmt.Errorf("version %d: %w", c.Version, err)
 		}
-		f := &file{key: k, trust: trust, added: c.Version, commitBytes: c.Entry.Size, hash: xxh3.HashSeed(line, seed)}
+		f := &file{key: k, trust: trust, added: c.Version, commitBytes: c.Entry.Size, hash: lineHash(line)}
 		f.offset = commitOps.AddOffset(c, i)
 		f.end = f.offset + int64(len(line))
 		f.removed.Store(math.MaxInt64)
@@ -126,7 +130,7 @@ func (s lineRange) read(ctx context.Context, store logstore.Store) error {
 	}
 	for _, d := range s {
 		line := text[d.offset-first.offset : d.end-first.offset]
-		if xxh3.HashSeed(line, seed) != d.hash {
+		if lineHash(line) != d.hash {
 			return fmt.Errorf("%w: %s has changed", errStale, name)
 		}
 		*d.into = bytes.Clone(line) // frees the text between the lines
