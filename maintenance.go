@@ -210,20 +210,25 @@ func (t *Table) compactIfDue() {
 // compactAfter returns the job of automatic compaction.
 func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64) error {
 	return func(ctx context.Context, version int64) error {
-		if t.upkeep.staleHead.Swap(false) {
-			if err := t.state.Refresh(ctx); err != nil {
-				return errtext.Errorf("compacting the table: %w", err)
-			}
-			if !compaction.Automatic(t.Head().Metadata) {
-				return nil
-			}
-		}
-		err := auto.After(ctx, version)
+		err := t.autoCompact(ctx, auto, version)
 		if err != nil && ctx.Err() != nil {
 			t.state.Report(fmt.Errorf("deltaskip: %w: small files are left: run `deltaskip compact`", ErrUnfinished))
 		}
 		return err
 	}
+}
+
+// autoCompact does that job's work. While the timer ran, another writer may have turned automatic compaction off.
+func (t *Table) autoCompact(ctx context.Context, auto *compaction.Auto, version int64) error {
+	if t.upkeep.staleHead.Swap(false) {
+		if err := t.state.Refresh(ctx); err != nil {
+			return errtext.Errorf("compacting the table: %w", err)
+		}
+		if !compaction.Automatic(t.Head().Metadata) {
+			return nil
+		}
+	}
+	return auto.After(ctx, version)
 }
 
 // Compact merges the small files of each partition into larger ones, as OPTIMIZE does. It leaves out deleted rows,

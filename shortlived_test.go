@@ -3,6 +3,7 @@ package deltaskip
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -150,13 +151,15 @@ func TestATableThatStaysOpenCompacts(t *testing.T) {
 	}
 }
 
+// After so many appends, the writer of the next version defers its poll.
+const filesBeforeDeferral = 16
+
 func TestADeferredPollSeesThatCompactionWasTurnedOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const left = 16 // the next version defers its poll
 		ctx := t.Context()
 		store := newOrders(t, "1000")
 		other := open(t, store, Options{NoMaintenance: true})
-		for range left {
+		for range filesBeforeDeferral {
 			appendOrder(t, other)
 		}
 		appendOrder(t, open(t, store, Options{}))
@@ -165,10 +168,51 @@ func TestADeferredPollSeesThatCompactionWasTurnedOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		if _, files, err := other.BeginWhere(ctx, Read{SQL: "true"}); err != nil || len(files) != left+1 {
-			t.Errorf("%d of %d files are left: %v", len(files), left+1, err)
+		_, files, err := other.BeginWhere(ctx, Read{SQL: "true"})
+		if err != nil || len(files) != filesBeforeDeferral+1 {
+			t.Errorf("%d of %d files are left: %v", len(files), filesBeforeDeferral+1, err)
 		}
 	})
+}
+
+func TestADeferredPollReportsAStoreThatFails(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault storetest.Fault
+		want  error
+	}{
+		"it refuses":   {storetest.Fail(fs.ErrPermission), fs.ErrPermission},
+		"it is silent": {storetest.Delay(nil), ErrUnfinished},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := newOrders(t, "1000")
+			other := open(t, store, Options{NoMaintenance: true})
+			for range filesBeforeDeferral {
+				appendOrder(t, other)
+			}
+			var failing atomic.Bool
+			faulty := storetest.Faulty(store, func(storetest.Call) storetest.Fault {
+				if failing.Load() {
+					return tt.fault
+				}
+				return nil
+			})
+			var reported atomic.Bool
+			table := open(t, faulty, Options{OnError: func(err error) {
+				t.Log(err)
+				if errors.Is(err, tt.want) {
+					reported.Store(true)
+				}
+			}})
+			appendOrder(t, table)
+			time.Sleep(time.Second)
+			failing.Store(true)
+			time.Sleep(time.Minute)
+			table.Close()
+			if !reported.Load() {
+				t.Errorf("%s: OnError didn't get %q", name, tt.want)
+			}
+		})
+	}
 }
 
 // The files exist only in the log, and another process holds the lease. So each poll ends with a request for the lease.
