@@ -313,7 +313,9 @@ func TestSearchesOfTextsDoNotAllocate(t *testing.T) {
 	var s Scratch
 	var r Result
 	var err error
-	if n := testing.AllocsPerRun(1, func() { r, err = p.Eval(batch, &s) }); err != nil || n > 0 || r.May[0] != 0b10 {
+	// The count includes the runtime's own allocations. The mean is rounded down, so many runs leave those out.
+	n := testing.AllocsPerRun(100, func() { r, err = p.Eval(batch, &s) })
+	if err != nil || n > 0 || r.May[0] != 0b10 {
 		t.Errorf("%v allocations, files %b, error %v", n, r.May, err)
 	}
 }
