@@ -14,3 +14,7 @@ var (
 	snapshotOps    = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )
+
+func init() {
+	bridge.Register(bridge.Tables[Table, Query, Reader]{FilteringReader: (*Table).filteringReader})
+}

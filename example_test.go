@@ -32,7 +32,8 @@ func Example() {
 	// Output: committed as version 2
 }
 
-// A DELETE removes the files in which every row matches. Files that also have other rows would have to be rewritten.
+// A DELETE has to look at these files. AllMatch rests on statistics, which other writers can get wrong. So check a
+// file's rows before you remove it, or let [deltaskip.Table.Delete] do that.
 func ExampleTable_BeginWhere() {
 	ctx, table := context.Background(), exampleTable()
 	defer table.Close()
@@ -40,17 +41,14 @@ func ExampleTable_BeginWhere() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println("version", txn.ReadVersion)
 	for _, f := range files {
-		if f.AllMatch {
-			txn.Actions = append(txn.Actions, f.Remove())
-		} else {
-			fmt.Println(f.Path, "also has other rows")
-		}
+		fmt.Println(f.Path, "matches whole, by its statistics:", f.AllMatch)
 	}
-	fmt.Println(len(txn.Actions), "file to remove")
 	// Output:
-	// part-1.parquet also has other rows
-	// 1 file to remove
+	// version 1
+	// part-0.parquet matches whole, by its statistics: true
+	// part-1.parquet matches whole, by its statistics: false
 }
 
 // Another writer adds a row that the transaction should have seen.
@@ -61,7 +59,7 @@ func ExampleTable_Commit() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	txn.Actions = append(txn.Actions, files[0].Remove())
+	txn.Actions = append(txn.Actions, files[0].Remove()) // this program wrote the file, and knows its rows
 	anotherWriter(ctx, table.Store())
 
 	committed, err := table.Commit(ctx, txn)

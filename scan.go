@@ -29,16 +29,21 @@ func (t *Table) Scan(ctx context.Context, q Query) iter.Seq2[arrow.RecordBatch, 
 // Reader is like [Table.Scan], for code that takes an Arrow RecordReader. ctx covers the whole scan. Release the result
 // before you close the table.
 func (t *Table) Reader(ctx context.Context, q Query) (*Reader, error) {
-	return t.reader(ctx, q, func(scan.Version) Query { return q })
+	return t.reader(ctx, q, func(v scan.Version) (*Reader, error) { return scan.Open(ctx, v, q) })
 }
 
-// reader chooses the version by q, and reads it by the query that complete returns for it.
-func (t *Table) reader(ctx context.Context, q Query, complete func(scan.Version) Query) (r *Reader, err error) {
+// filteringReader is like Reader, but also filters the files whose statistics say that all rows match.
+func (t *Table) filteringReader(ctx context.Context, q Query) (*Reader, error) {
+	return t.reader(ctx, q, func(v scan.Version) (*Reader, error) { return scan.Open(ctx, scan.Filtering(v), q) })
+}
+
+// reader chooses the version by q, and passes it to open.
+func (t *Table) reader(ctx context.Context, q Query, open func(scan.Version) (*Reader, error)) (r *Reader, err error) {
 	reading := t.beginReading(q) // until it ends, this process deletes no file of the version
 	// The scan starts on the known version. If the log has a newer one, the Reader is released unread, and the function
-	// runs again. It uses ctx, because the Reader outlives the function's context.
+	// runs again. open must use ctx, because the Reader outlives the function's context.
 	err = t.atVersion(ctx, q, func(_ context.Context, v scan.Version) (func(), error) {
-		if r, err = scan.Open(ctx, v, complete(v)); err != nil {
+		if r, err = open(v); err != nil {
 			return nil, err
 		}
 		return r.Release, nil

@@ -231,12 +231,12 @@ func ScanRows[T any](ctx context.Context, t *Table, q Query) iter.Seq2[T, error]
 		}
 		// The names of the columns are spelled as in the version that is read.
 		scan.Batches(func() (*Reader, error) {
-			return t.reader(ctx, q, func(v scan.Version) Query {
+			return t.reader(ctx, q, func(v scan.Version) (*Reader, error) {
 				q := q
 				version := live.Version{Protocol: v.Protocol, Metadata: v.Metadata}
 				s, _ := t.schemaOf(version)          // the scan reports its errors
 				q.Columns, _ = records.Columns[T](s) // Structs has checked T
-				return q
+				return scan.Open(ctx, v, q)
 			})
 		})(yield)
 	})

@@ -41,7 +41,7 @@ func ReadKeys(columns []string, batches ...arrow.RecordBatch) (Read, error) {
 // A File is a file of the table in which rows may match.
 //
 //	*Add                 embedded
-//	AllMatch bool        all of its rows match a read
+//	AllMatch bool        all of its rows match a read, if its writer's statistics are true
 //	Remove() *Remove     the action that removes it
 type File = params.File
 

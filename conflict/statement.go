@@ -15,9 +15,11 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/confirm"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/marks"
+	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -104,6 +106,9 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 // The actions are the file's remove, and its add with the new vector, wide bounds and the same row ids. If no row is
 // left, there is only the remove. If all the rows were deleted before, there is no action.
 //
+// The number of rows comes from file.Stats, which another writer may have got wrong. So if no row seems to be left,
+// MarkRows reads the footer through Engine.Open. If it has more rows, or the store fails, the file stays with a vector.
+//
 // Append the actions to txn.Actions, and write the returned files before the check. MarkRows needs Engine.Open to read
 // the vector that the file has. Several goroutines may call it for one transaction, if none of them changes it.
 func (e Engine) MarkRows(
@@ -120,12 +125,16 @@ func (e Engine) MarkRows(
 	}
 	deleted := before.Union(rows)
 	now := time.Now().UnixMilli()
-	switch deleted.Cardinality() {
-	case before.Cardinality():
+	if deleted.Cardinality() == before.Cardinality() {
 		return nil, nil, nil
-	case numRecords:
-		const dataChange = true
-		return []action.Action{file.Removal(&now, dataChange)}, nil, nil
+	}
+	if deleted.Cardinality() == numRecords {
+		var certain bool
+		numRecords, certain = e.confirmCount(ctx, file, numRecords)
+		if certain && numRecords <= deleted.Cardinality() {
+			const dataChange = true
+			return []action.Action{file.Removal(&now, dataChange)}, nil, nil
+		}
 	}
 	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(txn.Metadata)}
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
@@ -134,6 +143,23 @@ func (e Engine) MarkRows(
 	}
 	remove, add := marks.Actions(file, &descriptors[0], numRecords, now)
 	return []action.Action{remove, add}, files, nil
+}
+
+// confirmCount returns the number of rows in a data file's footer. It believes the logged number if the engine can't
+// read the file at all. After a failure that may pass, it returns that number as uncertain.
+func (e Engine) confirmCount(ctx context.Context, file *action.Add, logged int64) (n int64, certain bool) {
+	if e.Open == nil {
+		return logged, true
+	}
+	source := e.checker().source()
+	err := confirm.Read(ctx, source, &action.Add{Path: file.Path}, func(data *rows.File) (err error) {
+		n, err = confirm.CountRows(data, source.Limits)
+		return err
+	})
+	if err != nil {
+		return logged, confirm.IsUnreadable(err)
+	}
+	return n, true
 }
 
 // checkMarks returns the number of rows in a data file, or why some of its rows can't be marked.

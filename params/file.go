@@ -9,7 +9,9 @@ import (
 // A File is a file in which rows may match.
 type File struct {
 	*action.Add
-	AllMatch bool // all rows match a read
+	// AllMatch is set if the log says that all rows match a read. Unless partition values prove that, it rests on the
+	// statistics of the file's writer, which can be false. Check the rows before you remove another writer's file.
+	AllMatch bool
 }
 
 // Remove returns the action that removes the file from the table. The data file stays until VACUUM, or

@@ -45,7 +45,7 @@ func (m *Matcher) candidates(
 		}
 	}
 	found := Candidates{Values: make([]arrow.Array, len(columns))}
-	return wider.scan(ctx, f, func(s *scan, b *block) error {
+	_, err := wider.scan(ctx, f, (*scan).mayMatch, func(s *scan, b *block) error {
 		if err := s.exact(columns); err != nil {
 			return err
 		}
@@ -58,6 +58,7 @@ func (m *Matcher) candidates(
 		}
 		return nil
 	})
+	return err
 }
 
 // exact returns an error if the values of some column can't be compared.

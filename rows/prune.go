@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // zones are the statistics of n row groups or pages, parallel to scan.columns.
@@ -17,29 +18,37 @@ type zones struct {
 	columns []datacolumn.Statistics
 }
 
-// selectRows returns the rows of the file that some read may match, going by its statistics.
-func (s *scan) selectRows(ctx context.Context) ([]datacolumn.GroupRuns, error) {
+// A zoneFilter returns the zones whose rows have to be read.
+type zoneFilter func(*scan, zones) (datacolumn.RowSet, error)
+
+// selectRows returns the rows of the file that a filter keeps, going by the file's statistics.
+func (s *scan) selectRows(ctx context.Context, keep zoneFilter) ([]datacolumn.GroupRuns, error) {
 	selector := datacolumn.Selector[zones]{
 		Columns:  s.dataColumns(),
 		Wanted:   s.file.mask(),
 		Convert:  func(n int, columns []datacolumn.Statistics) (zones, int64) { return zones{n, columns}, 0 },
-		MayMatch: s.mayMatch,
+		MayMatch: func(z zones, _ int) (datacolumn.RowSet, error) { return keep(s, z) },
 	}
 	return selector.Select(ctx, s.parquet)
 }
 
-// mayMatch returns the zones in which some read may match. The program treats each zone as a file.
-func (s *scan) mayMatch(z zones, _ int) (datacolumn.RowSet, error) {
+// mayMatch returns the zones in which some read may match.
+func (s *scan) mayMatch(z zones) (datacolumn.RowSet, error) {
 	if z.n > colstats.MaxBatchLen || s.anyNil {
 		return ones(z.n), nil
 	}
+	verdicts, err := s.verdictsOf(z)
+	return verdicts.May, err
+}
+
+// verdictsOf evaluates the program, which treats each zone as a file.
+func (s *scan) verdictsOf(z zones) (vectorized.Result, error) {
 	batch, err := s.batchOf(z)
 	if err != nil {
-		return nil, err
+		return vectorized.Result{}, err
 	}
 	defer batch.Release()
-	verdicts, err := s.program.Eval(batch, &s.scratch)
-	return verdicts.May, err
+	return s.program.Eval(batch, &s.scratch)
 }
 
 // batchOf returns the statistics that the program demands. The caller releases them.

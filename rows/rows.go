@@ -165,8 +165,14 @@ func (m *Matcher) First(ctx context.Context, f *File) (hit Hit, found bool, err 
 // All iterates over the hits. Iteration stops at the first error; there may be more hits after it.
 func (m *Matcher) All(ctx context.Context, f *File) iter.Seq2[Hit, error] {
 	return func(yield func(Hit, error) bool) {
-		if err := m.hits(ctx, f, func(h Hit) bool { return yield(h, nil) }); err != nil && !errors.Is(err, errStopped) {
-			yield(Hit{}, errtext.Errorf("rows: %w", err))
+		_, err := m.eachHit(ctx, f, func(h Hit) error {
+			if !yield(h, nil) {
+				return errStopped
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errStopped) {
+			yield(Hit{}, err)
 		}
 	}
 }
@@ -185,7 +191,7 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 		if err := s.open(); err != nil {
 			return err
 		}
-		groups, err := s.selectRows(host.NoCaller) // the file has its own context
+		groups, err := s.selectRows(host.NoCaller, (*scan).mayMatch) // the file has its own context
 		may = len(groups) > 0
 		return err
 	})
@@ -227,18 +233,27 @@ func (s *scan) putBuffers() {
 	}
 }
 
-// hits calls emit for each hit, until emit returns false.
-func (m *Matcher) hits(ctx context.Context, f *File, emit func(Hit) bool) error {
-	return m.scan(ctx, f, func(s *scan, b *block) error { return s.emitHits(b, emit) })
+// eachHit calls found for each hit, until it returns an error. It returns the number of physical rows in the file.
+func (m *Matcher) eachHit(ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error) {
+	var stopped error
+	emit := func(h Hit) bool {
+		stopped = found(h)
+		return stopped == nil
+	}
+	fileRows, err = m.scan(ctx, f, (*scan).mayMatch, func(s *scan, b *block) error { return s.emitHits(b, emit) })
+	if err != nil && stopped == nil {
+		return 0, errtext.Errorf("rows: %w", err)
+	}
+	return fileRows, stopped
 }
 
-// scan visits all rows that some read may match, going by the statistics in the file.
+// scan visits the rows of the zones that a filter keeps. It returns the number of physical rows in the file.
 //
 // It holds memory of the file's budget meanwhile, so the library's own visit must not wait for more. A program's may,
 // for example by a commit.
-func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) error) error {
+func (m *Matcher) scan(ctx context.Context, f *File, keep zoneFilter, visit func(*scan, *block) error) (int64, error) {
 	if m.program == nil {
-		return ctx.Err()
+		return 0, ctx.Err()
 	}
 	s := m.newScan(f)
 	defer s.putBuffers()
@@ -248,7 +263,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) e
 		if err := s.open(); err != nil {
 			return err
 		}
-		if groups, err = s.selectRows(ctx); err != nil {
+		if groups, err = s.selectRows(ctx, keep); err != nil {
 			return err
 		}
 		sparse := s.parquet.ShortRange(datacolumn.CountRows(groups))
@@ -256,7 +271,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) e
 		return err
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	d := s.decoder(f.mask())
 	d.Cursor = datacolumn.NewCursor(plans)
@@ -271,7 +286,7 @@ func (m *Matcher) scan(ctx context.Context, f *File, visit func(*scan, *block) e
 		f.Evaluated += int64(b.Len)
 		return visit(s, s.blockOf(b))
 	})
-	return cmp.Or(err, ctx.Err())
+	return s.parquet.Rows, cmp.Or(err, ctx.Err())
 }
 
 func (s *scan) open() (err error) {

@@ -74,7 +74,7 @@ func (x *Search) open() (err error) {
 		return err
 	}
 	x.Groups = s.parquet.RowGroups()
-	groups, err := s.selectRows(host.NoCaller) // the file has its own context
+	groups, err := s.selectRows(host.NoCaller, (*scan).mayMatch) // the file has its own context
 	if err != nil {
 		return err
 	}

@@ -137,6 +137,8 @@ func deleteOld(ctx context.Context, table *deltaskip.Table) error {
 		return err
 	}
 	time.Sleep(20 * time.Millisecond)
+	// This program wrote all files, and never mixes old and new ids. Among other writers, use Table.Delete: it lets each
+	// file confirm that its rows match.
 	for _, f := range files {
 		txn.Actions = append(txn.Actions, f.Remove())
 	}

@@ -152,7 +152,7 @@ func TestEqualHashesAreNoMatch(t *testing.T) {
 	})
 	// The second file claims to have fewer rows than it has. Its index has all of them.
 	for _, add := range []*action.Add{{Path: name}, {Path: name, Stats: `{"numRecords":1}`}} {
-		if got, err := s.Live(t.Context(), add); err != nil || !slices.Equal(got, []Match{{Row: 1}}) {
+		if got, _, err := s.Live(t.Context(), add); err != nil || !slices.Equal(got, []Match{{Row: 1}}) {
 			t.Errorf("%v, %v", got, err)
 		}
 		s.o.Cache.Clear()

@@ -108,10 +108,11 @@ func (s *Search) compile() (*rows.Matcher, error) {
 	return rows.Compile(reads, options)
 }
 
-// Live returns the rows of a file that have one of the keys and aren't deleted, in ascending order.
-func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, err error) {
+// Live returns the rows of a file that have one of the keys and aren't deleted, in ascending order. If there are
+// any, it also returns the number of rows in the file's footer.
+func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, fileRows int64, err error) {
 	if s.excludes(add) {
-		return nil, nil
+		return nil, 0, nil
 	}
 	var deleted *deletionvector.Vector
 	var unreadable error // only matters if the file has a key
@@ -127,18 +128,18 @@ func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, er
 	if early {
 		reading.Go(readVector)
 	}
-	matches, err = s.find(ctx, add)
+	matches, fileRows, err = s.find(ctx, add)
 	reading.Wait()
 	if err != nil || len(matches) == 0 {
-		return nil, err
+		return nil, 0, err
 	}
 	if !early {
 		readVector()
 	}
 	if unreadable != nil {
-		return nil, unreadable
+		return nil, 0, unreadable
 	}
-	return slices.DeleteFunc(matches, func(m Match) bool { return deleted.Contains(m.Row) }), nil
+	return slices.DeleteFunc(matches, func(m Match) bool { return deleted.Contains(m.Row) }), fileRows, nil
 }
 
 const largeFileBytes = 16 << 20
@@ -154,19 +155,21 @@ func (s *Search) All(ctx context.Context, add *action.Add) ([]Match, error) {
 	if s.excludes(add) {
 		return nil, nil
 	}
-	return s.find(ctx, add)
+	matches, _, err := s.find(ctx, add)
+	return matches, err
 }
 
 // find searches a file. Any number of calls may run at once: the table's budget limits their memory.
-func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, err error) {
+func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, fileRows int64, err error) {
 	x := s.keptIndex(ctx, add)
 	if x != nil {
 		var certain bool
 		if matches, certain = x.join(s.ownIndex()); certain {
-			return matches, nil
+			return matches, int64(len(x.heads)), nil
 		}
 	}
 	err = s.withKeys(ctx, add, func(p *keyFile) (err error) {
+		fileRows = p.file.Rows
 		if x != nil {
 			matches, err = p.compareAmong(ctx, Positions(matches)) // only their hashes are equal so far
 		} else {
@@ -175,9 +178,9 @@ func (s *Search) find(ctx context.Context, add *action.Add) (matches []Match, er
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	return matches, nil
+	return matches, fileRows, nil
 }
 
 // search compares the keys in the pages whose bounds include one. If these are much of the file, it first tries to

@@ -18,7 +18,8 @@ func Actions(file *action.Add, vector *action.DeletionVector, rows, at int64) (*
 	marked := *file
 	marked.DeletionVector = vector
 	marked.DataChange = dataChange
-	if _, ok := colstats.Statistics(file.Stats).NumRecords(); !ok { // readers of deletion vectors rely on it
+	// Readers of deletion vectors rely on the number. If it was false, the other statistics may describe other rows.
+	if logged, ok := colstats.Statistics(file.Stats).NumRecords(); !ok || logged != rows {
 		marked.Stats = fmt.Sprintf(`{"numRecords":%d}`, rows)
 	}
 	marked.Stats = colstats.Widen(marked.Stats)

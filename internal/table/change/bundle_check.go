@@ -7,17 +7,12 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
-
-var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
-
-var viewOps = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 
 // A difference has the rows that some reads choose in only one of two versions, going by their places in files. So a
 // row that has moved to another file is both gone and come.

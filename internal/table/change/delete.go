@@ -59,11 +59,8 @@ func parameters(where conflict.Read) map[string]string {
 const maxFound = 1 << 18
 
 // Matching returns the rows of a file for which a predicate is TRUE. It is an error if this engine can't evaluate the
-// predicate for a row that may match.
+// predicate for a row that may match. If f.AllMatch rests on statistics, the file has to confirm it.
 func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks, error) {
-	if f.AllMatch {
-		return Marks{All: true}, nil
-	}
 	c, err := v.compile(where)
 	if err != nil {
 		return Marks{}, err
@@ -71,11 +68,24 @@ func (v *View) Matching(ctx context.Context, f File, where conflict.Read) (Marks
 	if marks, ok := c.sifted.LoadAndDelete(f.Key()); ok {
 		return marks.(Marks), nil
 	}
-	var marks Marks
+	if f.AllMatch {
+		marks, err := v.confirmAll(ctx, c, f)
+		if err != nil {
+			return Marks{}, errtext.Errorf("confirming that all rows of %s match: %w", f.Path, err)
+		}
+		if marks.All {
+			return marks, nil
+		}
+	}
+	return v.searchRows(ctx, c, f)
+}
+
+// searchRows is like Matching, but ignores what the log says about the file.
+func (v *View) searchRows(ctx context.Context, c *compiledRead, f File) (marks Marks, err error) {
 	var found []int64
-	err = v.eachHit(ctx, c, filePart{Add: f.Add}, func(hit rows.Hit) error {
+	marks.fileRows, err = v.eachHit(ctx, c, filePart{Add: f.Add}, func(hit rows.Hit) error {
 		if hit.Unsure {
-			return &UnsureError{Path: f.Path, Row: hit.Row, Predicate: where.String(), Reason: c.bound.WhyUnknown()}
+			return &UnsureError{Path: f.Path, Row: hit.Row, Predicate: c.read.String(), Reason: c.bound.WhyUnknown()}
 		}
 		found = append(found, hit.Row)
 		if len(found) == maxFound {

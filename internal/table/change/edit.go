@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
@@ -88,8 +87,11 @@ func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit
 		return err
 	}
 	e.allDeleted = before.Union(marks.Rows)
-	if e.records, err = x.countRecords(ctx, f, e.allDeleted); err != nil {
+	if e.records, err = x.view.fileRows(ctx, f, marks, before); err != nil {
 		return err
+	}
+	if last, ok := e.allDeleted.Max(); ok && last >= e.records {
+		return fmt.Errorf("row %d is to be deleted, and the file has %d rows", last, e.records)
 	}
 	if marks.All {
 		e.allDeleted = deletionvector.Range(0, e.records)
@@ -109,27 +111,12 @@ func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit
 	return nil
 }
 
-// countRecords returns the number of physical rows in a file. Statistics may be wrong, so they don't decide that no row
-// is left.
-func (x *execution) countRecords(ctx context.Context, f File, deleted *deletionvector.Vector) (int64, error) {
-	last, _ := deleted.Max()
-	if n, ok := colstats.Statistics(f.Stats).NumRecords(); ok && deleted.Cardinality() < n && last < n {
-		return n, nil
+// source returns the rows that an edit deletes from a file, for change data.
+func (e *fileEdit) source(f File, changeType string) feedSource {
+	if e.outcome == fileRemoved { // the number of rows may come from the log
+		return feedSource{f.Add, nil, changeType}
 	}
-	data, closeFile, err := x.view.Source.Open(ctx, &action.Add{Path: f.Path, PartitionValues: f.PartitionValues})
-	if err != nil {
-		return 0, err
-	}
-	defer closeFile() // only read: nothing is lost when closing fails
-	groups, _, err := rows.Summarise(data, x.view.Schema, nil, rows.Options{Limits: x.view.Source.Limits})
-	var n int64
-	for _, rows := range groups {
-		n += rows
-	}
-	if err == nil && last >= n && deleted.Cardinality() > 0 {
-		err = fmt.Errorf("row %d is to be deleted, and the file has %d rows", last, n)
-	}
-	return n, err
+	return feedSource{f.Add, e.newlyDeleted, changeType}
 }
 
 // rewrite writes the files with the rows of a file that aren't deleted, and with the rows that are placed in it.

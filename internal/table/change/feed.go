@@ -77,7 +77,7 @@ func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *f
 	var sources []feedSource
 	for _, f := range files {
 		if e := x.edits[f.Key()]; e.newlyDeleted != nil {
-			sources = append(sources, feedSource{f.Add, e.newlyDeleted, before})
+			sources = append(sources, e.source(f, before))
 		}
 	}
 	for _, a := range x.replacementFiles(files) {

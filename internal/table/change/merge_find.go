@@ -29,7 +29,7 @@ type oldRow struct {
 
 // find implements [Work].Find.
 func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
-	matches, err := m.search.Live(ctx, f.Add)
+	matches, fileRows, err := m.search.Live(ctx, f.Add)
 	if err != nil {
 		return Marks{}, errtext.Errorf("searching %s: %w", f.Path, err)
 	}
@@ -58,7 +58,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.found[f.Key()] = old
-	return Marks{Rows: deletionvector.Of(deleted...)}, nil
+	return Marks{Rows: deletionvector.Of(deleted...), fileRows: fileRows}, nil
 }
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that

@@ -21,6 +21,10 @@ type compiledRead struct {
 	keys    *keys.Search         // nil unless the read lists keys
 	matcher *rows.Matcher        // nil if the keys decide
 	sifted  sync.Map             // from action.Key to the Marks that were found early: see sift.go
+
+	// These confirm that all rows of a file match: see whole.go.
+	readsData bool
+	whole     func() (*rows.Matcher, error)
 }
 
 // compile compiles a read once for all files.
@@ -36,6 +40,8 @@ func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
 	if c.bound, err = v.Bind(read); err != nil {
 		return nil, err
 	}
+	c.readsData = readsData(c.bound)
+	c.whole = sync.OnceValues(func() (*rows.Matcher, error) { return v.compileWhole(c.bound) })
 	listed := keys.ListedBy(c.bound, v.table.Cache)
 	if listed != nil {
 		c.keys = v.searchFor(listed.Columns, listed.Values)
@@ -66,37 +72,33 @@ func (v *View) searchFor(columns []*schema.Column, values []arrow.Array) *keys.S
 	})
 }
 
-// eachHit calls found for the rows of a part that match a read, until it returns an error.
-func (v *View) eachHit(ctx context.Context, c *compiledRead, part filePart, found func(rows.Hit) error) error {
+// eachHit calls found for the rows of a part that match a read, until it returns an error. It returns the number of
+// rows in the file's footer, or perhaps 0 if no row matches.
+func (v *View) eachHit(
+	ctx context.Context, c *compiledRead, part filePart, found func(rows.Hit) error,
+) (fileRows int64, err error) {
 	if c.keys != nil {
-		matches, err := c.keys.Live(ctx, part.Add)
+		var matches []keys.Match
+		matches, fileRows, err = c.keys.Live(ctx, part.Add)
 		matches = slices.DeleteFunc(matches, func(m keys.Match) bool { return !part.has(m.Row) })
 		if err != nil || len(matches) == 0 {
-			return err
+			return 0, err
 		}
 		part.among = keys.Positions(matches)
 	}
 	if c.matcher == nil {
 		for row := range part.among.All() {
 			if err := found(rows.Hit{Row: row}); err != nil {
-				return err
+				return 0, err
 			}
 		}
-		return nil
+		return fileRows, nil
 	}
 	data, closeFile, err := v.Source.Open(ctx, part.Add)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer closeFile() // only read: nothing is lost when closing fails
 	data.Among = part.among
-	for hit, err := range c.matcher.All(ctx, data) {
-		if err == nil {
-			err = found(hit)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return matcherOps.EachHit(c.matcher, ctx, data, found)
 }

@@ -8,18 +8,25 @@ import (
 )
 
 // The memory allows changing only a few large files at once, but searching many. Often most of them have no matching
-// row. So a delete or an update searches its large files first, and then reserves only for the changed files.
+// row, or no other. So a delete or an update searches its large files first, and then reserves only for those whose
+// rows it copies.
 
-// sift searches the large files, and calls edit for those without a matching row. [View.Matching] later returns the
-// rows found in the others. Small files aren't sifted, because the cache may drop them before they are read again.
+// sift searches the large files, and calls edit for those of which no row is copied. [View.Matching] later returns the
+// rows found in the others. Small files aren't sifted, because the cache may drop them before they are read again,
+// unless they are expected to go whole.
 func (x *execution) sift(ctx context.Context, files []File, edit func(context.Context, File) error) error {
-	var large []File
+	onlyDeletes := x.work.update == nil
+	var early []File
 	for _, f := range files {
-		if x.work.callsMatching && !f.AllMatch && f.Size > filecache.MaxHeld && x.editingBytes(f) > littleBytes {
-			large = append(large, f)
+		worthwhile := f.Size > filecache.MaxHeld
+		if f.AllMatch {
+			worthwhile = onlyDeletes
+		}
+		if x.work.callsMatching && worthwhile && x.editingBytes(f) > littleBytes {
+			early = append(early, f)
 		}
 	}
-	if len(large) == 0 || x.table.Cache == nil { // without a cache, the search has no budget
+	if len(early) == 0 || x.table.Cache == nil { // without a cache, the search has no budget
 		return nil
 	}
 	where, err := x.view.compile(x.work.Reads[0])
@@ -27,7 +34,7 @@ func (x *execution) sift(ctx context.Context, files []File, edit func(context.Co
 		return err
 	}
 	little := func(File) int64 { return littleBytes }
-	return eachInBudget(ctx, x, large, little, func(ctx context.Context, f File) error {
+	return eachInBudget(ctx, x, early, little, func(ctx context.Context, f File) error {
 		marks, err := x.view.Matching(ctx, f, where.read)
 		if _, unsure := errors.AsType[*UnsureError](err); unsure {
 			return nil // a program may have replaced Find by a function that can decide
@@ -36,7 +43,7 @@ func (x *execution) sift(ctx context.Context, files []File, edit func(context.Co
 			return err
 		}
 		where.sifted.Store(f.Key(), marks)
-		if marks.All || marks.Rows.Cardinality() > 0 {
+		if marks.Rows.Cardinality() > 0 {
 			return nil
 		}
 		return edit(ctx, f)

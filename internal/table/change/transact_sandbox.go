@@ -180,7 +180,7 @@ func (s *Sandbox) noteChangeData(change *execution, files []File) {
 		case s.hasNewRows[f.Path]:
 			s.changedTwice = true
 		default:
-			sources = append(sources, feedSource{f.Add, e.newlyDeleted, typeDelete})
+			sources = append(sources, e.source(f, typeDelete))
 		}
 		for _, a := range e.copies {
 			s.hasNewRows[a.Path] = s.hasNewRows[f.Path]

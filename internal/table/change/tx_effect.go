@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,13 +21,16 @@ type effect struct {
 	view           *View
 	removed, added []*overlay.Row
 	places         map[string][]int64    // the positions of removed rows, by path, as far as they are known
+	fileRows       map[string]int64      // the physical rows of the files in places
 	searches       map[string][]*locator // by path: they find the other removed rows
 }
 
 // workOf returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the view's
 // version. reads must cover all rows that it removes.
 func workOf(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Selection) (Work, error) {
-	e := &effect{view: v, places: map[string][]int64{}, searches: map[string][]*locator{}}
+	e := &effect{
+		view: v, places: map[string][]int64{}, fileRows: map[string]int64{}, searches: map[string][]*locator{},
+	}
 	e.removed, e.added = o.Net()
 	if err := e.locateRemoved(ctx, o.Edits); err != nil {
 		return Work{}, err
@@ -71,6 +75,7 @@ func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error 
 				unplaced = true
 			default:
 				e.places[r.Path] = append(e.places[r.Path], r.Position)
+				e.fileRows[r.Path] = r.FileRows
 			}
 		}
 		if unplaced {
@@ -96,16 +101,18 @@ func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error 
 // find implements [Work].Find.
 func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
 	positions := slices.Clone(e.places[f.Path])
+	fileRows := e.fileRows[f.Path]
 	for _, l := range e.searches[f.Path] {
-		err := l.positions(ctx, filePart{Add: f.Add}, func(row int64) error {
+		counted, err := l.positions(ctx, filePart{Add: f.Add}, func(row int64) error {
 			positions = append(positions, row)
 			return nil
 		})
 		if err != nil {
 			return Marks{}, errtext.Errorf("searching %s: %w", f.Path, err)
 		}
+		fileRows = cmp.Or(counted, fileRows)
 	}
-	return Marks{Rows: deletionvector.Of(positions...)}, nil
+	return Marks{Rows: deletionvector.Of(positions...), fileRows: fileRows}, nil
 }
 
 // confirm refuses to commit unless as many rows were marked as the transactions have removed. That can only fail if

@@ -62,25 +62,28 @@ type filePart struct {
 // has reports whether a live row of the file is in the part.
 func (p filePart) has(row int64) bool { return p.among == nil || p.among.Contains(row) }
 
-// positions calls found for the rows of a part that the locator finds, until it returns an error.
-func (l *locator) positions(ctx context.Context, part filePart, found func(row int64) error) (err error) {
+// positions calls found for the rows of a part that the locator finds, until it returns an error. fileRows is as for
+// [View.eachHit].
+func (l *locator) positions(
+	ctx context.Context, part filePart, found func(row int64) error,
+) (fileRows int64, err error) {
 	c := &compiledRead{keys: l.search}
 	if l.search == nil {
 		if c, err = l.view.compile(l.read); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	// A row that can't be decided may be one that the transaction has deleted. A sandbox knows, and reports it if not.
-	err = l.view.eachHit(ctx, c, part, func(hit rows.Hit) error {
+	fileRows, err = l.view.eachHit(ctx, c, part, func(hit rows.Hit) error {
 		if hit.Unsure {
 			return errNeedsFiles
 		}
 		return found(hit.Row)
 	})
 	if _, raised := errors.AsType[*predicate.EvalError](err); raised {
-		return errNeedsFiles
+		return 0, errNeedsFiles
 	}
-	return err
+	return fileRows, err
 }
 
 // fetch returns the rows of some parts that the locator finds, with their places and ids.
@@ -105,7 +108,7 @@ func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all 
 
 func (l *locator) fetchPart(ctx context.Context, part filePart, room *room) (all []*overlay.Row, err error) {
 	var positions []int64
-	err = l.positions(ctx, part, func(row int64) error {
+	fileRows, err := l.positions(ctx, part, func(row int64) error {
 		positions = append(positions, row)
 		return room.take(1, 0)
 	})
@@ -129,6 +132,7 @@ func (l *locator) fetchPart(ctx context.Context, part filePart, room *room) (all
 		}
 		for i, r := range some {
 			r.Origin, r.Path, r.Position = r, part.Path, batch.Positions.Value(i)
+			r.FileRows = fileRows
 			if batch.IDs != nil && batch.IDs.IsValid(i) {
 				r.ID = new(batch.IDs.Value(i))
 			}

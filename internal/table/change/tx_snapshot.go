@@ -103,6 +103,7 @@ func storedRows(batches []arrow.RecordBatch) ([]*overlay.Row, error) {
 			r.Origin = r
 			if placed.Matches != nil {
 				r.Path, r.Position = placed.Path, placed.Matches[i].Row
+				r.FileRows = placed.FileRows
 			}
 		}
 		rest = rest[batch.NumRows():]

@@ -92,10 +92,12 @@ func (u *update) find(ctx context.Context, v *View, f File, replacements *replac
 		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
 	}
 	marks.changed, marks.held = &changedColumns{}, source.Table
+	var live int64
 	for old, err := range v.Files.Read(ctx, source, f.Add, read) {
 		if err != nil {
 			return marks, err
 		}
+		live += old.NumRows()
 		updated, err := u.apply(ctx, v, old.RecordBatch)
 		if err == nil {
 			marks.changed.note(old.RecordBatch, updated)
@@ -106,6 +108,9 @@ func (u *update) find(ctx context.Context, v *View, f File, replacements *replac
 		if err != nil {
 			return marks, errtext.Errorf("updating rows of %s: %w", f.Path, err)
 		}
+	}
+	if marks.All { // partition values may have decided, without the footer
+		marks.fileRows = live + deletedRows(f)
 	}
 	return marks, replacements.awaitRoom(ctx)
 }

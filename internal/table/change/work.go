@@ -70,6 +70,7 @@ type Marks struct {
 	Rows *deletionvector.Vector
 	All  bool // every row is deleted, whatever Rows has
 
-	changed *changedColumns // nil unless each row has a replacement, and these are in the order of the rows
-	held    logstore.Store  // replaces the table's store if Find has downloaded the file; may be nil
+	fileRows int64           // physical rows, as the file itself has shown them; 0 if unknown
+	changed  *changedColumns // nil unless each row has a replacement, and these are in the order of the rows
+	held     logstore.Store  // replaces the table's store if Find has downloaded the file; may be nil
 }

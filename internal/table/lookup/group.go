@@ -97,14 +97,14 @@ func (g *group) lookIn(ctx context.Context, add *action.Add) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	matches, err := g.search.Live(ctx, add)
+	matches, fileRows, err := g.search.Live(ctx, add)
 	if err != nil || len(matches) == 0 {
 		return err
 	}
 	if g.rows.Add(int64(len(matches))) > groupRows {
 		return errTooMany
 	}
-	batches, err := g.read(ctx, add, matches)
+	batches, err := g.read(ctx, add, fileRows, matches)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (g *group) handOut(batches []Placed) {
 		for i, m := range batch.Matches {
 			for _, c := range g.askers[m.Key] {
 				row := batch.NewSlice(int64(i), int64(i+1))
-				c.found.Rows = append(c.found.Rows, Placed{row, batch.Path, batch.Matches[i : i+1]})
+				c.found.Rows = append(c.found.Rows, Placed{row, batch.Path, batch.FileRows, batch.Matches[i : i+1]})
 				served[c] = true
 			}
 		}

@@ -28,7 +28,7 @@ func TestCallsForOneKeyShareNoUncountedArray(t *testing.T) {
 	first, second := &Call{}, &Call{}
 	g := &group{askers: [][]*Call{{first}, {first, second}}}
 	matches := []keys.Match{{Row: 5, Key: 0}, {Row: 9, Key: 1}}
-	g.handOut([]Placed{{batch, "file", matches}})
+	g.handOut([]Placed{{batch, "file", 10, matches}})
 	if len(first.found.Rows) != 2 || len(second.found.Rows) != 1 {
 		t.Fatalf("the calls have %d and %d rows, want 2 and 1", len(first.found.Rows), len(second.found.Rows))
 	}

@@ -22,14 +22,15 @@ type Reader struct {
 // Placed is a batch of rows together with their places in a data file.
 type Placed struct {
 	arrow.RecordBatch
-	Path    string
-	Matches []keys.Match // one for each row
+	Path     string
+	FileRows int64        // in the footer of that file
+	Matches  []keys.Match // one for each row
 }
 
 var errCount = errors.New("the file has other rows than were found in it")
 
 // read returns the rows that a search has found in a file, in their order.
-func (g *group) read(ctx context.Context, add *action.Add, matches []keys.Match) ([]Placed, error) {
+func (g *group) read(ctx context.Context, add *action.Add, fileRows int64, matches []keys.Match) ([]Placed, error) {
 	r := &g.calls[0].Reader
 	o := r.Options
 	o.Among = keys.Positions(matches)
@@ -49,7 +50,7 @@ func (g *group) read(ctx context.Context, add *action.Add, matches []keys.Match)
 		}
 		some.RecordBatch.Retain()
 		n := some.NumRows() // the rows and the matches are both in the order of the file
-		found = append(found, Placed{some.RecordBatch, add.Path, matches[:n]})
+		found = append(found, Placed{some.RecordBatch, add.Path, fileRows, matches[:n]})
 		matches = matches[n:]
 	}
 	if len(matches) > 0 {

@@ -28,6 +28,7 @@ type Row struct {
 	// These describe a stored row, as far as they are known.
 	Path     string // of its data file; empty if unknown
 	Position int64  // in that file
+	FileRows int64  // in the footer of that file
 	ID       *int64 // of row tracking
 
 	block *block

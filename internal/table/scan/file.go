@@ -111,7 +111,7 @@ func (r *execution) selectRows(f *openFile) error {
 	if r.keys == nil || f.AllMatch && r.Keys == nil {
 		return r.selectAmong(f, f.Add, nil)
 	}
-	matches, err := r.keys.Live(r.ctx, f.Add)
+	matches, _, err := r.keys.Live(r.ctx, f.Add)
 	if err != nil {
 		return err
 	}

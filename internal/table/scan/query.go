@@ -58,6 +58,20 @@ type Version struct {
 	lookups *lookup.Queue                                                  // see [Shared]; may be nil
 }
 
+// Filtering returns a version whose scans evaluate the predicate in every file that they read.
+func Filtering(v Version) Version {
+	find := v.Files
+	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
+		found, err := find(ctx, where)
+		files := make([]File, len(found))
+		for i, f := range found {
+			files[i].Add = f.Add
+		}
+		return files, err
+	}
+	return v
+}
+
 // A File is a data file in which rows may match.
 type File = params.File
 

@@ -270,7 +270,8 @@ func (t *task) batchOf(some *datafile.Rows) arrow.RecordBatch {
 	if some.Positions == nil {
 		return some.RecordBatch
 	}
-	placed := lookup.Placed{RecordBatch: some.RecordBatch, Path: t.file.Path}
+	_, footer := t.file.search.File()
+	placed := lookup.Placed{RecordBatch: some.RecordBatch, Path: t.file.Path, FileRows: footer.Rows}
 	for _, row := range some.Positions.Int64Values() {
 		placed.Matches = append(placed.Matches, keys.Match{Row: row})
 	}

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/table/change"
@@ -23,8 +21,9 @@ type deletePlan struct {
 // A plannedFile is a file with the rows that would go.
 type plannedFile struct {
 	change.File
-	marks change.Marks
-	rows  int64
+	marks   change.Marks
+	rows    int64
+	removed bool // no row would be left
 }
 
 // planDelete finds the rows that work would delete. It runs the work itself, with every row spared, and validates the
@@ -41,10 +40,10 @@ func (a *app) planDelete(ctx context.Context, t *base.Writable, work change.Work
 		ctx context.Context, v *change.View, f change.File, _ func(*datafile.Rows) error,
 	) (change.Marks, error) {
 		marks, err := find(ctx, v, f, nil)
-		planned := plannedFile{f, marks, marks.Rows.Cardinality()}
-		if err == nil && marks.All {
-			planned.rows, err = liveRows(ctx, v, f)
+		if err != nil {
+			return change.Marks{}, err
 		}
+		planned, err := planFile(ctx, v, f, marks)
 		mu.Lock()
 		defer mu.Unlock()
 		plan.view = v
@@ -71,33 +70,23 @@ func (a *app) planDelete(ctx context.Context, t *base.Writable, work change.Work
 	return plan, t.CheckRemoves(ctx, removes...)
 }
 
-// loggedRows returns the number of rows of a file that aren't deleted, if its statistics have it.
-func loggedRows(f change.File) (rows int64, known bool) {
-	rows, known = colstats.Statistics(f.Stats).NumRecords()
-	if f.DeletionVector != nil {
-		rows -= f.DeletionVector.Cardinality
+// planFile counts the marked rows of a file.
+func planFile(ctx context.Context, v *change.View, f change.File, marks change.Marks) (plannedFile, error) {
+	planned := plannedFile{File: f, marks: marks, rows: marks.Rows.Cardinality()}
+	if !marks.All && planned.rows == 0 {
+		return planned, nil
 	}
-	return rows, known
-}
-
-// liveRows returns the number of rows of a file that aren't deleted.
-func liveRows(ctx context.Context, v *change.View, f change.File) (int64, error) {
-	if rows, known := loggedRows(f); known {
-		return rows, nil
+	live, err := change.LiveRows(ctx, v, f, marks)
+	if marks.All {
+		planned.rows = live
 	}
-	marks, err := v.Matching(ctx, change.File{Add: f.Add}, conflict.Read{SQL: "true"})
-	return marks.Rows.Cardinality(), err
-}
-
-// removed reports whether no row of the file would be left.
-func (f plannedFile) removed() bool {
-	rows, known := loggedRows(f.File)
-	return f.marks.All || known && f.rows == rows
+	planned.removed = planned.rows == live
+	return planned, err
 }
 
 // rewritten reports whether the other rows of a file would be written again.
 func (p *deletePlan) rewritten(f plannedFile) bool {
-	return !f.removed() && !p.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
+	return !f.removed && !p.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
 // summary returns the answer of a dry run.
@@ -106,7 +95,7 @@ func (p *deletePlan) summary() *deleteJSON {
 	for _, f := range p.files {
 		out.RowsDeleted += f.rows
 		switch {
-		case f.removed():
+		case f.removed:
 			out.FilesRemoved++
 		case p.rewritten(f):
 			out.FilesRewritten++
@@ -145,7 +134,11 @@ func (p *deletePlan) limit(work change.Work) change.Work {
 		ctx context.Context, v *change.View, f change.File, _ func(*datafile.Rows) error,
 	) (change.Marks, error) {
 		marks, err := find(ctx, v, f, nil)
-		if err == nil && !p.files[f.Path].covers(f, marks) {
+		if err != nil {
+			return marks, err
+		}
+		now, err := planFile(ctx, v, f, marks)
+		if err == nil && !p.files[f.Path].covers(now) {
 			err = errUnconfirmed
 		}
 		return marks, err
@@ -154,16 +147,12 @@ func (p *deletePlan) limit(work change.Work) change.Work {
 }
 
 // covers reports whether the plan has all marked rows of the file as it is now. The zero value covers no row.
-func (planned plannedFile) covers(now change.File, marks change.Marks) bool {
-	if !marks.All && marks.Rows.Cardinality() == 0 {
+func (planned plannedFile) covers(now plannedFile) bool {
+	if now.rows == 0 {
 		return true
 	}
 	if planned.marks.All { // RESTORE may have brought rows back, so another deletion vector is reason to ask again
 		return planned.Key() == now.Key()
 	}
-	if marks.All {
-		rows, known := loggedRows(now)
-		return known && rows == 0
-	}
-	return marks.Rows.SubsetOf(planned.marks.Rows)
+	return !now.marks.All && now.marks.Rows.SubsetOf(planned.marks.Rows)
 }

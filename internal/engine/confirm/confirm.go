@@ -1,0 +1,87 @@
+// Package confirm lets a data file confirm what the log says about it, before its rows are deleted. The statistics of
+// other writers can be false.
+//
+// People repair tables by deleting the rows of lost files. So the log is believed if a file can no longer be read, but
+// never because of a failure that may pass.
+package confirm
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/rows"
+)
+
+// lasting has the errors of a store that won't serve a file until a person acts. Archived files count as forbidden.
+var lasting = []error{fs.ErrNotExist, fs.ErrPermission, action.ErrOutside, logstore.ErrOutside, logstore.ErrInvalidName}
+
+// unreadable marks an error for [IsUnreadable].
+type unreadable struct{ error }
+
+func (e unreadable) Unwrap() error { return e.error }
+
+// IsUnreadable reports whether an error of [Read] means that the file is missing, forbidden or archived, or can't be
+// decoded. Any other error may pass.
+func IsUnreadable(err error) bool {
+	_, is := errors.AsType[unreadable](err)
+	return is
+}
+
+// Read opens a data file, and passes it to read, perhaps twice.
+func Read(ctx context.Context, source rows.Source, add *action.Add, read func(*rows.File) error) error {
+	file, closeFile, err := source.Open(ctx, add)
+	if isLasting(err) {
+		return unreadable{err}
+	} else if err != nil {
+		return err
+	}
+	defer closeFile() // only read: nothing is lost when closing fails
+	if err := read(file); err == nil || ctx.Err() != nil {
+		return err
+	}
+	// An error doesn't show whether the bytes or the store caused it, so a second attempt watches the store. The first
+	// doesn't, because the wrapper hides the file's cache.
+	watched := &watchedData{Data: file.Data}
+	file.Data = watched
+	if err = read(file); err == nil || ctx.Err() != nil || watched.failed.Load() {
+		return err
+	}
+	return unreadable{err}
+}
+
+func isLasting(err error) bool {
+	return slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// watchedData notes a failure of the store that may pass.
+type watchedData struct {
+	rows.Data
+	failed atomic.Bool
+}
+
+func (w *watchedData) ReadAt(p []byte, offset int64) (n int, err error) {
+	defer func() {
+		atEnd := err == io.EOF && offset+int64(n) >= w.Size()
+		if err != nil && !atEnd && !isLasting(err) {
+			w.failed.Store(true)
+		}
+	}()
+	defer host.Recover(&err)
+	return w.Data.ReadAt(p, offset)
+}
+
+// CountRows returns the number of rows in a file's footer, which includes deleted rows.
+func CountRows(file *rows.File, limits rows.Limits) (n int64, err error) {
+	groups, _, err := rows.Summarise(file, nil, nil, rows.Options{Limits: limits})
+	for _, rows := range groups {
+		n += rows
+	}
+	return n, err
+}
