@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 )
 
-// ErrConflict ends a command that has printed a conflict.
+// ErrConflict ends a command that has printed a conflict: between transactions, or between statistics and rows.
 var ErrConflict = errors.New("conflict")
 
 // A UsageError reports a wrong command line.

@@ -23,6 +23,8 @@ type statsFlags struct {
 	wheres  wheres
 	at      base.Moment
 	draw    drawFlags
+	verify  bool
+	sample  int64
 }
 
 func (a *app) statsCommand() *cobra.Command {
@@ -39,19 +41,33 @@ func (a *app) statsCommand() *cobra.Command {
 
 The fewer files a lookup keeps, the fewer transactions conflict.
 
-With --where, stats also shows how many files that predicate keeps.`,
+With --where, stats also shows how many files that predicate keeps.
+
+With --verify, stats instead reads the rows, and lists the statistics that they contradict. It
+changes nothing. The exit code is 3 if a statistic is false, or else 1 if a file can't be read.`,
 		Example: `  deltaskip stats ./events
   deltaskip stats ./events --column id --column address.city
   deltaskip stats ./events --where "id < 50 AND site = 'a'"
-  deltaskip stats ./events --column id --where "id < 50" --html ranges.html --svg ranges.svg`,
+  deltaskip stats ./events --column id --where "id < 50" --html ranges.html --svg ranges.svg
+  deltaskip stats ./events --verify --sample 100`,
 		Args: base.OneTable,
-		RunE: func(cmd *cobra.Command, args []string) error { return a.stats(cmd.Context(), args[0], f) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.checkVerify(cmd.Flags()); err != nil {
+				return err
+			}
+			if f.verify {
+				return a.verifyStats(cmd.Context(), args[0], f)
+			}
+			return a.stats(cmd.Context(), args[0], f)
+		},
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.columns, "column", nil, "show only this `COLUMN`; repeat the flag for each column")
 	f.wheres.addTo(flags,
 		"also show how many files this predicate in Spark `SQL` keeps; repeat the flag for each predicate")
 	f.draw.addTo(flags, "the files' ranges, coloured by what --where keeps")
+	flags.BoolVar(&f.verify, "verify", false, "compare the statistics with the rows of the files")
+	flags.Int64Var(&f.sample, "sample", 0, "with --verify, check only `N` files, chosen at random")
 	f.at.AddTo(flags)
 	return cmd
 }

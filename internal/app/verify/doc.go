@@ -1,0 +1,14 @@
+// Package verify compares the statistics in a table's log with the rows of its files.
+//
+//	log ──────── colstats ────► claims (claims.go, files.go) ───────┐
+//	                                                                ├── judge.go ──► Report
+//	data file ── datacolumn ──► summaries (read.go, summary.go) ────┘
+//
+// Invariants:
+//
+//  1. A claim about a column is a fact of package colstats. So what the engine ignores or widens raises no alarm.
+//     Bounds of booleans and reversed bounds are always checked, although the engine believes them only at times.
+//  2. Only the values of live rows contradict such a claim. The statistics in a file's footer may be false as well.
+//  3. A file that can't be read doesn't stop the check of the others.
+//  4. No row is kept beyond its batch, and no file beyond its check, unless the report lists it.
+package verify
