@@ -39,7 +39,9 @@ type Add struct {
 	ModificationTime int64              // milliseconds since 1970-01-01T00:00:00Z
 	// DataChange is false if the commit only rearranges rows. It is true if the writer omitted the field.
 	DataChange bool
-	// Stats is JSON text, or empty. A column's bounds exclude the file only if the text has all of these:
+	// Stats is JSON text, or empty. A column's bounds exclude the file only if the text also has numRecords and the
+	// column's null count. One bound is enough, except that a decimal's minimum needs its maximum. For numbers,
+	// strings, dates and timestamps, a null count of 0 needs a bound beside it. This text has everything:
 	//
 	//	{"numRecords":9,"minValues":{"id":1},"maxValues":{"id":9},"nullCount":{"id":0}}
 	Stats                   string

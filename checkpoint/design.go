@@ -53,6 +53,7 @@ package checkpoint
 //     scan.
 //   - Listed files share their maps, and small blocks of memory for paths and row ids (lines_arena.go).
 //   - Partition values keep their dictionary, and null counts that the footer shows to be constant aren't read.
+//   - IS NULL reads no bounds if the footer shows that none is missing (read_nulls.go).
 //   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice.
 //   - The more workers there are, the shorter are local pieces (read_piece_size.go).
 //   - Our checkpoints store the bounds of numbers plain and uncompressed. Dictionary indexes and snappy's short copies

@@ -121,7 +121,7 @@ func TestFaults(t *testing.T) {
 			name: "bounds that are structs", columns: file("id", group("x", long), group("x", long), long),
 			rows: `[{"add":{"path":"a","stats_parsed":{"numRecords":9,"minValues":{"id":{"x":1}},` +
 				`"maxValues":{"id":{"x":9}},"nullCount":{"id":0}}}}]`,
-			kept: map[string]string{"id > 9": "a", "id IS NULL": ""},
+			kept: map[string]string{"id > 9": "a", "id IS NULL": "a"},
 		},
 		{
 			// Columns are found by name.
@@ -134,6 +134,13 @@ func TestFaults(t *testing.T) {
 				{"add":{"path":"a","novel":["x"],"stats_parsed":{"numRecords":2,"minValues":{"id":1},"maxValues":{"id":9,"zz":"q"},"nullCount":{"id":0,"s":2},"tail":7}}},
 				{"add":{"path":"b","stats_parsed":{"numRecords":2,"minValues":{"id":10},"maxValues":{"id":19},"nullCount":{"id":0,"s":0}}}}]`,
 			kept: map[string]string{"id = 5": "a", "id > 9": "b", "s IS NOT NULL": "b", "d = 1": "a b"},
+		},
+		{
+			name: "a null count without columns for bounds",
+			columns: group("add",
+				group("path", str, "stats_parsed", group("numRecords", long, "nullCount", group("s", long)))),
+			rows: `[{"add":{"path":"a","stats_parsed":{"numRecords":2,"nullCount":{"s":0}}}}]`,
+			kept: map[string]string{"s IS NULL": "a"},
 		},
 		{
 			// Delta on Spark writes both forms. Only the text shows that the bounds are from a file's footer, where

@@ -107,7 +107,7 @@ func (b *batchReader) readLate(demand int, at places, adds []int) (_ *colstats.B
 		b.arrays[n] = a
 	}
 	raw.Len = cmp.Or(len(adds), b.kept)
-	raw.Demands[0] = b.leaves(d)
+	raw.Demands[0] = b.leaves(d, raw.Len)
 	raw.NumRecords = b.count(b.g.numRecords)
 	if adds != nil && raw.NumRecords.Len() > 1 {
 		if raw.NumRecords, err = datacolumn.Take(raw.NumRecords, adds, b.scan.memory); err != nil {

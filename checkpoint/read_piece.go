@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -262,11 +263,15 @@ func (b *batchReader) count(n *leaf.Node) arrow.Array {
 	return b.arrays[n]
 }
 
-// leaves returns the arrays of a demand.
-func (b *batchReader) leaves(d *demandPlan) colstats.RawDemand {
-	return colstats.RawDemand{
+// leaves returns the arrays of a demand, which were read for n adds.
+func (b *batchReader) leaves(d *demandPlan, n int) colstats.RawDemand {
+	leaves := colstats.RawDemand{
 		Min: b.arrays[d.min], Max: b.arrays[d.max], NullCount: b.count(d.nulls), Value: b.arrays[d.parsed],
 	}
+	if d.min == nil && b.g.mayLackBounds(d) {
+		leaves.Min = array.NewNull(n) // nil would mean "not read"; this array has no buffer to release
+	}
+	return leaves
 }
 
 // batch turns the arrays, which hold only kept rows, into facts.
@@ -281,7 +286,7 @@ func (b *batchReader) batch() (*colstats.Batch, error) {
 		if slices.Contains(b.late, i) {
 			raw.Demands[i].Pending = true
 		} else {
-			raw.Demands[i] = b.leaves(&b.g.demands[i])
+			raw.Demands[i] = b.leaves(&b.g.demands[i], raw.Len)
 		}
 	}
 	defer func() {

@@ -38,7 +38,7 @@ type filePlan struct {
 type demandPlan struct {
 	column          *schema.Column
 	min, max, nulls *leaf.Node // of a data column
-	bounds          bool       // min and max are demanded. Otherwise they only show whether all rows can be NULL
+	bounds          bool       // min and max are demanded. Otherwise they only confirm or refute the null count
 	parsed          *leaf.Node // of a partition column
 }
 
@@ -245,7 +245,7 @@ func (g *groupPlan) demandReads(d *demandPlan) (nodes []*leaf.Node) {
 	if g.readsTexts() && !d.column.Partition { // a struct without numRecords must not take the text's place
 		return nil
 	}
-	if d.bounds || g.mayClaimAllNull(d) {
+	if d.bounds || g.mayClaimAllNull(d) || g.mayLackBounds(d) {
 		nodes = append(nodes, d.min, d.max)
 	}
 	if g.trustParsed(d) {

@@ -104,11 +104,13 @@ func (p *parquetFile) prunePages(s *Scan, g *groupPlan) ([]region, []uint64, err
 }
 
 // bounded lists the leaves whose bounds can prove something.
-func (f *filePlan) bounded() (nodes []*leaf.Node) {
-	all := []*leaf.Node{f.numRecords}
-	for _, d := range f.demands {
+func (g *groupPlan) bounded() (nodes []*leaf.Node) {
+	all := []*leaf.Node{g.numRecords}
+	for _, d := range g.demands {
 		if d.bounds {
 			all = append(all, d.min, d.max)
+		} else if g.mayLackBounds(&d) {
+			all = append(all, d.min)
 		}
 		all = append(all, d.nulls, d.parsed)
 	}
@@ -200,7 +202,10 @@ func (p *parquetFile) hulls(s *Scan, regions []region) (*colstats.Batch, error) 
 		if d.bounds {
 			r.Min, r.Max = bounds(d.min, structs, least), bounds(d.max, whole(d.column), greatest)
 		}
-		r.NullCount, r.LeastNullCount = bounds(d.nulls, structs, greatest), bounds(d.nulls, structs, least)
+		r.NullCount = bounds(d.nulls, structs, greatest)
+		// Without the least count, a hull doesn't rule out NULL.
+		confirmed := func(r *region) bool { return structs(r) && !r.mayLackBounds(d) }
+		r.LeastNullCount = bounds(d.nulls, confirmed, least)
 	}
 	return colstats.NewBatch(s.Layout, raw, s.Stats)
 }

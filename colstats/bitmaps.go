@@ -46,7 +46,7 @@ type valid struct {
 }
 
 func validity(a arrow.Array) valid {
-	if a == nil {
+	if a == nil || a.DataType().ID() == arrow.NULL { // that type has no bitmap
 		return valid{bitmap: []byte{}}
 	}
 	if hasNullEntries(a) {

@@ -42,7 +42,7 @@ type Facts struct {
 	// may be slices, which have an offset.
 	//
 	// If only one of the two statistics exists, the other bound is the outermost value of the type: "" or [MaxString]
-	// for strings, an infinity for floats.
+	// for strings, an infinity for floats. But the minimum of a decimal proves nothing without its maximum.
 	//
 	// A float bound is NaN only if both bounds are. Then every non-NULL value is NaN, and MayNaN is set. If the maximum
 	// is NaN but the minimum isn't, Upper is +Inf and MayNaN is set. So a kernel that respects MayNaN also gets the

@@ -5,6 +5,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 )
 
 // This file decides what statistics and partition values prove, for 64 files at a time. All sources share these rules.
@@ -18,6 +19,8 @@ type evidence struct {
 	bounds [2]arrow.Array
 	mem    memory.Allocator
 	memory []byte // of words, if it comes from mem
+	// unread means that the source left out the bounds because they aren't demanded. The files may still have them.
+	unread bool
 }
 
 // An evidenceWord has a bit for each of 64 files in each field. The fields match the flags of a [cell].
@@ -53,10 +56,13 @@ func (r *reader) conclude(c *columnBuilder, e *evidence) *Encoded {
 		if c.exact {
 			k = x.partition()
 		} else {
-			k = x.statistics(r.ownNulls(c, w), showsRows, r.hull)
+			k = x.statistics(r.ownNulls(c, w), r.unfoundedZeros(c, e, w), showsRows, r.hull)
 		}
 		if isBooleanData {
 			k.boundsCount &= r.trusted(c, w, BooleanBounds)
+		}
+		if c.class == decimals {
+			k.boundsCount &= x.has[maximum] // a minimum by itself may be unscaled, so keep the file
 		}
 		rows := bitset.Mask(w, e.n)
 		f.NoNull[w] = rows & k.noNull
@@ -105,6 +111,21 @@ func (r *reader) ownNulls(c *columnBuilder, w int) uint64 {
 	return ^uint64(0)
 }
 
+// unfoundedZeros marks, in one word of rows, those in which a null count of 0 proves nothing. Their writer would have
+// logged a bound if it had looked at the values. Any bound shows that it has, even one that is otherwise of no use.
+func (r *reader) unfoundedZeros(c *columnBuilder, e *evidence, w int) uint64 {
+	var expected uint64
+	switch {
+	case e.unread:
+	case c.isBooleanData():
+		expected = r.trusted(c, w, BooleanBounds)
+	case statsname.ExpectsBounds(c.demand.Column):
+		expected = ^r.trusted(c, w, OwnNulls)
+	}
+	x := &e.words[w]
+	return expected &^ (x.has[minimum] | x.has[maximum] | x.other)
+}
+
 // showsRows reports whether a file without bounds of the column can be believed to have no rows. Spark does add empty
 // files. But if no bounds are demanded, or writers keep none for the column, nothing supports the claim.
 func (c *columnBuilder) showsRows() bool {
@@ -124,9 +145,9 @@ type conclusion struct {
 //
 // A column that the schema declares NOT NULL may still have NULLs: delta-rs adds such columns to tables whose older
 // files lack them.
-func (x *evidenceWord) statistics(ownNulls uint64, showsRows, hull bool) conclusion {
+func (x *evidenceWord) statistics(ownNulls, unfoundedZeros uint64, showsRows, hull bool) conclusion {
 	counted := x.nullsValid & x.recordsValid
-	noNull := x.noNulls & ownNulls &^ x.maybeNull
+	noNull := x.noNulls & ownNulls &^ (x.maybeNull | unfoundedZeros)
 	if hull {
 		return conclusion{noNull: noNull, boundsCount: counted}
 	}

@@ -24,6 +24,7 @@ func (r *reader) statisticsLeaves(c *columnBuilder, raw *Raw, d *RawDemand, mem 
 		leaves = [2]arrow.Array{}
 	}
 	e := c.evidenceOf(leaves, raw.Len, raw.Hull, mem)
+	e.unread = !c.demand.Bounds && d.Min == nil && d.Max == nil
 	records, nulls, leastNulls := countsOf(raw.NumRecords), countsOf(d.NullCount), countsOf(d.LeastNullCount)
 	var counts countWords
 	for w := range e.words {

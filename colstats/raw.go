@@ -77,6 +77,10 @@ type LateLines interface {
 }
 
 // A RawDemand holds the leaves of one demanded column.
+//
+// Pass Min and Max even if no bounds are demanded, unless every file is known to have a bound. They expose false null
+// counts: for most types, a count of 0 proves nothing in a file without bounds. If no bounds are demanded and both are
+// nil, the counts are believed.
 type RawDemand struct {
 	Min, Max, NullCount arrow.Array // of stats_parsed; for partition columns, only used in a Hull
 	LeastNullCount      arrow.Array // only used in a Hull

@@ -129,7 +129,7 @@ func TestStructLeaves(t *testing.T) {
 			[]string{"[1.5, 1.51]", "[-1.01, -1]", "[0.01, 0.01]"}},
 		{"a decimal of 256 bits", "decimal(10,2)", &arrow.Decimal256Type{Precision: 76, Scale: 2},
 			`["1.50", "-1.00", "0.00"]`,
-			`["99999999999999999999.00", "9.99", "3.00"]`, []string{"[1.5, 99999999.99]", "[-1, 9.99]", "[0, 3]"}},
+			`["99999999999999999999.00", "9.99", "3.00"]`, []string{"", "[-1, 9.99]", "[0, 3]"}},
 		{"integers for a decimal that was integral", widened("integer", "decimal(12,2)"),
 			arrow.PrimitiveTypes.Int32, `[1, 2, 3]`,
 			`[1, 3, 4]`, []string{"[1, 1]", "[2, 3]", "[3, 4]"}},
@@ -369,7 +369,7 @@ func TestNullInADictionaryIsMissing(t *testing.T) {
 	defer texts.Release()
 
 	got := describeRaw(t, newLayout(t, "c string"), rawOfBounds(texts, texts), Options{Allocator: mem})
-	if want := []string{"[7, 7], no NULL", "no NULL"}; !slices.Equal(got, want) {
+	if want := []string{"[7, 7], no NULL", "nothing"}; !slices.Equal(got, want) {
 		t.Errorf("as bounds: %q, want %q", got, want)
 	}
 	partitions := &Raw{Len: 2, Demands: []RawDemand{{ValueText: texts}}}

@@ -33,6 +33,9 @@ import (
 // bounds from a footer (see [FromFooter]). Leave out typed values that delta-rs before 1.0 wrote, because it changed
 // some. Package checkpoint takes care of both.
 //
+// Include a column's bounds even if the layout demands only its null count, because they expose false counts: see
+// [RawDemand]. If the record has neither minValues nor maxValues, such a count is believed.
+//
 // Bounds share the record's buffers if they have the type [ArrowType]. Bounds that need a correction are copied:
 // maxima of timestamps, and a column in which some file has only one bound, a NaN bound, a maximum that ends in
 // U+FFFD, or a decimal that may have been rounded.
@@ -98,6 +101,9 @@ func (r *recordReader) batch(layout *Layout, plan *recordPlan, o Options) (b *Ba
 	for i, d := range plan.demands {
 		leaves := &raw.Demands[i]
 		leaves.Min = r.leaf(d.min)
+		if d.lacksBounds {
+			leaves.Min = r.keep(array.NewNull(r.n)) // nil would mean "not read"
+		}
 		leaves.Max = r.leaf(d.max)
 		leaves.NullCount = r.leaf(d.nulls)
 		leaves.Value = r.leaf(d.value)

@@ -109,6 +109,7 @@ type recordPlan struct {
 type recordDemand struct {
 	min, max, nulls *recordField // of a data column
 	value           *recordField // of a partition column
+	lacksBounds     bool         // the record has bounds, but not those that this column should have
 }
 
 func planRecord(layout *Layout, record *arrow.Schema, o Options) *recordPlan {
@@ -171,7 +172,10 @@ func (p *recordPlan) dataColumn(d Demand, parsed recordField) recordDemand {
 	greatest := parsed.find("maxValues").find(c.Physical...).needs(valueTypeName(c), holdsValuesOf(c))
 	nulls := parsed.find("nullCount").find(c.Physical...).needs("an integer type", isInteger)
 	ambiguous := least.problem == isAmbiguous || greatest.problem == isAmbiguous
-	if usable, _ := c.BoundsUsable(); usable && d.Bounds || ambiguous {
+	// A record without any bounds may have been reduced to what the layout demands.
+	hasBounds := parsed.find("minValues").existing() != nil || parsed.find("maxValues").existing() != nil
+	lacksBounds := hasBounds && statsname.ExpectsBounds(c) && least.existing() == nil && greatest.existing() == nil
+	if usable, _ := c.BoundsUsable(); usable && d.Bounds || ambiguous || lacksBounds {
 		p.note(c, least)
 		p.note(c, greatest)
 	}
@@ -179,7 +183,7 @@ func (p *recordPlan) dataColumn(d Demand, parsed recordField) recordDemand {
 	if ambiguous {
 		return recordDemand{} // the null count alone might claim that all rows are NULL
 	}
-	return recordDemand{min: least.existing(), max: greatest.existing(), nulls: nulls.usable()}
+	return recordDemand{min: least.existing(), max: greatest.existing(), nulls: nulls.usable(), lacksBounds: lacksBounds}
 }
 
 // partitionColumn finds the typed values of a partition column.

@@ -22,6 +22,10 @@ import (
 //	                     far dates, and row groups without bounds
 //	null count equal     no known writer; but if the file has       no proof about NULL; the bounds are used
 //	to numRecords        bounds too, the count is another column's
+//	null count of 0      delta-rs 1.8.0 logs it, without bounds,    no proof about NULL if bounds are expected but
+//	                     for a column without Parquet statistics    missing: see unfoundedZeros
+//	decimal minimum      delta-go logs it unscaled, and logs no     missing if the maximum is missing
+//	                     maximum
 //	decimal bounds       delta-rs rounds them to doubles            widened by the rounding error: see slack
 //	bounds of            delta-rs 1.3.0 to 1.6.6 cuts them to the   a bound at the end of that range is missing: see
 //	decimal(19…38, 0)    range of a 64-bit integer                  saturated
@@ -43,7 +47,7 @@ const (
 	// ExactDecimals means that bounds of decimals are neither rounded nor truncated.
 	ExactDecimals
 	// OwnNulls means that a column's null count is the number of rows in which that column is NULL, also for lists and
-	// maps.
+	// maps, and in a file without bounds.
 	OwnNulls
 
 	// FullTrust is all of the above.

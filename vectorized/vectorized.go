@@ -20,7 +20,10 @@ type Verdict uint8
 const (
 	Some Verdict = iota // rows may match; nothing is proven
 	None                // no live row matches
-	All                 // every live row matches
+	// All means that every live row matches, if the file's statistics are true. They come from the file's writer, and
+	// some writers log false ones. Unless partition values alone prove the match, let the file confirm it before you
+	// delete rows: by its footer, or by the rows themselves.
+	All
 )
 
 func (v Verdict) String() string { return [...]string{Some: "Some", None: "None", All: "All"}[v] }

@@ -1,5 +1,6 @@
 // Package statsname decides from a schema whose statistics may stand under a column's name. Some writers put those of
-// a nested field there: see dotted.go and writers.go in package colstats.
+// a nested field there: see dotted.go and writers.go in package colstats. It also decides which statistics a column
+// should have.
 package statsname
 
 import (
