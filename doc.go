@@ -48,6 +48,7 @@
 // nothing. [Table.BeginWhere] returns the files in which rows may match a [Read], and a transaction that records it.
 //
 //	txn, files, err := table.BeginWhere(ctx, deltaskip.Read{SQL: "id < 500"})
+//	add := rewrite(files[0]) // your code, which keeps the other rows
 //	txn.Actions = append(txn.Actions, files[0].Remove(), add)
 //	committed, err := table.Commit(ctx, txn)
 //

@@ -34,26 +34,34 @@ func IsUnreadable(err error) bool {
 	return is
 }
 
-// Read opens a data file, and passes it to read, perhaps twice.
+// Read opens a data file, and passes it to read. It tries twice, so that no single response makes a file unreadable.
 func Read(ctx context.Context, source rows.Source, add *action.Add, read func(*rows.File) error) error {
-	file, closeFile, err := source.Open(ctx, add)
-	if isLasting(err) {
-		return unreadable{err}
-	} else if err != nil {
+	if err := withFile(ctx, source, add, read); err == nil || ctx.Err() != nil {
 		return err
 	}
-	defer closeFile() // only read: nothing is lost when closing fails
-	if err := read(file); err == nil || ctx.Err() != nil {
-		return err
-	}
-	// An error doesn't show whether the bytes or the store caused it, so a second attempt watches the store. The first
-	// doesn't, because the wrapper hides the file's cache.
-	watched := &watchedData{Data: file.Data}
-	file.Data = watched
-	if err = read(file); err == nil || ctx.Err() != nil || watched.failed.Load() {
+	// An error doesn't show whether the bytes or the store caused it, so the second attempt watches the store. The
+	// first doesn't, because the wrapper hides the file's cache.
+	var watched watchedData
+	err := withFile(ctx, source, add, func(file *rows.File) error {
+		watched.Data = file.Data
+		file.Data = &watched
+		return read(file)
+	})
+	opened := watched.Data != nil
+	mayPass := watched.failed.Load() || !opened && !isLasting(err)
+	if err == nil || ctx.Err() != nil || mayPass {
 		return err
 	}
 	return unreadable{err}
+}
+
+func withFile(ctx context.Context, source rows.Source, add *action.Add, read func(*rows.File) error) error {
+	file, closeFile, err := source.Open(ctx, add)
+	if err != nil {
+		return err
+	}
+	defer closeFile() // only read: nothing is lost when closing fails
+	return read(file)
 }
 
 func isLasting(err error) bool {

@@ -2,23 +2,21 @@ package change
 
 import (
 	"context"
-	"math"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/confirm"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
 // LiveRows returns the number of rows of a file that aren't deleted, as a change with the given marks counts them.
 func LiveRows(ctx context.Context, v *View, f File, marks Marks) (int64, error) {
-	deleted, err := v.Source.Vector(ctx, f.DeletionVector, -1)
+	n, err := v.fileRows(ctx, f, marks, deletedRows(f)+1)
 	if err != nil {
-		return 0, err
+		return 0, errtext.Errorf("%s: %w", f.Path, err)
 	}
-	n, err := v.fileRows(ctx, f, marks, deleted)
-	return n - deleted.Cardinality(), err
+	return n - deletedRows(f), nil
 }
 
 func deletedRows(f File) int64 {
@@ -28,13 +26,14 @@ func deletedRows(f File) int64 {
 	return f.DeletionVector.Cardinality
 }
 
-// fileRows returns the number of physical rows in a file, whose deletion vector is given. The log's number may be
-// false, so the footer decides. This package's searches have seen it already.
-func (v *View) fileRows(ctx context.Context, f File, marks Marks, deleted *deletionvector.Vector) (n int64, err error) {
+// fileRows returns the number of physical rows in a file. The log's number may be false, so the footer decides. This
+// package's searches have seen it already. A logged number below least is never used.
+func (v *View) fileRows(ctx context.Context, f File, marks Marks, least int64) (n int64, err error) {
 	if marks.fileRows > 0 {
 		return marks.fileRows, nil
 	}
-	logged, plausible := loggedRows(f, deleted.Union(marks.Rows))
+	logged, known := colstats.Statistics(f.Stats).NumRecords()
+	plausible := known && logged >= least
 	if marks.All && plausible { // the file goes in any case, so the number is only reported
 		return logged, nil
 	}
@@ -47,12 +46,4 @@ func (v *View) fileRows(ctx context.Context, f File, marks Marks, deleted *delet
 		return logged, nil
 	}
 	return n, err
-}
-
-// loggedRows returns the number of rows in the statistics of a file. It is plausible if it covers the deleted rows, and
-// leaves some others.
-func loggedRows(f File, deleted *deletionvector.Vector) (n int64, plausible bool) {
-	n, known := colstats.Statistics(f.Stats).NumRecords()
-	last, _ := deleted.Max()
-	return n, known && deleted.Cardinality() < n && last < n && n <= math.MaxUint32
 }

@@ -97,6 +97,6 @@
 //  8. A transaction sees one version and its own changes. It commits their net effect, and only if the rows that it has
 //     read are still the same.
 //  9. Whether a new row takes the place of an old one in its file changes no value, count of rows or change data.
-//  10. False statistics can hide rows from a change, but never make it take others. Only a file, or its partition
-//     values, say that all its rows match (whole.go) and how many stay (count.go), unless the file can't be read.
+//  10. False statistics in the log can hide rows from a change, but don't make it take others. Only a file, or its
+//     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it can't be read.
 package change

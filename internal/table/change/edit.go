@@ -87,10 +87,12 @@ func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit
 		return err
 	}
 	e.allDeleted = before.Union(marks.Rows)
-	if e.records, err = x.view.fileRows(ctx, f, marks, before); err != nil {
+	last, some := e.allDeleted.Max()
+	least := max(last, e.allDeleted.Cardinality()) + 1 // the log doesn't decide that no row is left
+	if e.records, err = x.view.fileRows(ctx, f, marks, least); err != nil {
 		return err
 	}
-	if last, ok := e.allDeleted.Max(); ok && last >= e.records {
+	if some && last >= e.records {
 		return fmt.Errorf("row %d is to be deleted, and the file has %d rows", last, e.records)
 	}
 	if marks.All {

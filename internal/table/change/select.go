@@ -25,6 +25,7 @@ type compiledRead struct {
 	// These confirm that all rows of a file match: see whole.go.
 	readsData bool
 	whole     func() (*rows.Matcher, error)
+	warning   sync.Once
 }
 
 // compile compiles a read once for all files.

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/engine/confirm"
@@ -43,13 +44,11 @@ func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (marks M
 		marks.All, marks.fileRows, err = matcherOps.MatchesAll(matcher, ctx, data)
 		return err
 	})
-	switch {
-	case confirm.IsUnreadable(err):
+	if confirm.IsUnreadable(err) {
+		const text = "%s can't be read, so only the log's statistics show that all its rows match. " +
+			"Further such files aren't listed: %v"
+		c.warning.Do(func() { v.table.Warn(fmt.Sprintf(text, f.Path, err)) })
 		return Marks{All: true}, nil
-	case err != nil:
-		return Marks{}, err
-	case marks.fileRows == 0: // there is no row to mark, whatever number the log has
-		return Marks{}, nil
 	}
-	return marks, nil
+	return marks, err
 }

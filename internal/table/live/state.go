@@ -87,6 +87,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.Readers = &s.table.readers
 	s.table.AwaitInterval = func(lead time.Duration) { committerOps.AwaitInterval(s.group, lead) }
 	s.table.Validate = s.Validate
+	s.table.Warn = s.warn
 	s.table.Turns = line
 	s.table.Turns.ReportTo(s.Report)
 	return s

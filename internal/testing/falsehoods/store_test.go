@@ -3,6 +3,7 @@ package falsehoods
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -54,9 +55,13 @@ func TestUnreadableFilesCanBeDeleted(t *testing.T) {
 				store = failing(store, name, 1, logstore.ErrDenied)
 			}
 			check(t, err)
-			table = open(t, store, deltaskip.Options{})
+			var warnings strings.Builder
+			table = open(t, store, deltaskip.Options{Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
 			done, err := table.Delete(t.Context(), "ID < 20 AND Note IS NOT NULL")
 			check(t, err)
+			if !strings.Contains(warnings.String(), name) {
+				t.Errorf("no warning names the file: %s", &warnings)
+			}
 			if left := len(unchanged(t, table)); done.RowsDeleted != fileRows || left != fileRows {
 				t.Errorf("%d rows were deleted, and %d are left", done.RowsDeleted, left)
 			}
@@ -85,6 +90,22 @@ func TestOutageIsNoReasonToBelieveTheLog(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestOneDenialIsNoReasonToBelieveTheLog(t *testing.T) {
+	table, store := create(t, deltaskip.Definition{}, 1)
+	name := falsify(t, table, store, edits{"maxValues": 4}, "ID").Path
+	var denied atomic.Bool
+	store = storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+		if c.Name == name && !denied.Swap(true) {
+			return storetest.Fail(logstore.ErrDenied)
+		}
+		return nil
+	})
+	done, err := open(t, store, deltaskip.Options{}).Delete(t.Context(), "ID < 5")
+	if err != nil || done.RowsDeleted != 5 {
+		t.Errorf("%d rows were deleted: %v", done.RowsDeleted, err)
 	}
 }
 

@@ -43,7 +43,7 @@ func rowOf(id, mark int64) row {
 	return r
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func check(t *testing.T, err error) {
 }
 
 // create returns a table whose files have consecutive ids.
-func create(t *testing.T, d deltaskip.Definition, files int64) (*deltaskip.Table, logstore.Store) {
+func create(t testing.TB, d deltaskip.Definition, files int64) (*deltaskip.Table, logstore.Store) {
 	store := new(storetest.Mem)
 	table, err := deltaskip.CreateFor[row](t.Context(), store, d, deltaskip.Options{})
 	check(t, err)
@@ -67,7 +67,7 @@ func create(t *testing.T, d deltaskip.Definition, files int64) (*deltaskip.Table
 	return table, store
 }
 
-func open(t *testing.T, store logstore.Store, o deltaskip.Options) *deltaskip.Table {
+func open(t testing.TB, store logstore.Store, o deltaskip.Options) *deltaskip.Table {
 	table, err := deltaskip.Open(t.Context(), store, o)
 	check(t, err)
 	t.Cleanup(table.Close)
@@ -75,7 +75,7 @@ func open(t *testing.T, store logstore.Store, o deltaskip.Options) *deltaskip.Ta
 }
 
 // firstFile returns the file with the lowest ids, as long as its statistics are true.
-func firstFile(t *testing.T, table *deltaskip.Table) *deltaskip.Add {
+func firstFile(t testing.TB, table *deltaskip.Table) *deltaskip.Add {
 	_, files, err := table.BeginWhere(t.Context(), deltaskip.Read{SQL: "id = 0"})
 	check(t, err)
 	return files[0].Add
