@@ -22,7 +22,7 @@ func (p *probe) explain(w *winner, kept survivor, why vectorized.Reason) (reason
 	for _, r := range why.Ranges {
 		text := r.String()
 		if !r.Bounded && !r.NoNull && !r.AllNull {
-			if nulls, ok := w.nullCount(int(kept.index), r.Column); ok && !p.needsBounds(r.Column) {
+			if nulls, ok := w.nullCount(int(kept.index), r.Column); ok && nulls > 0 && !p.needsBounds(r.Column) {
 				text = fmt.Sprintf("%s with a null count of %d", r.Column, nulls)
 			} else {
 				reason = StatisticsMissing

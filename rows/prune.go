@@ -81,7 +81,9 @@ func (s *scan) batchOf(z zones) (*colstats.Batch, error) {
 			demand.Max = keep(c.data.Bounds(z.columns[i].Max, s.o.Allocator))
 		}
 	}
-	return colstats.NewBatch(layout, raw, colstats.Options{Allocator: s.o.Allocator, Zone: s.o.Zone})
+	// Unlike a null count in the log, a footer's count is the leaf's own, even without bounds.
+	o := colstats.Options{Allocator: s.o.Allocator, Zone: s.o.Zone, Trust: colstats.OwnNulls}
+	return colstats.NewBatch(layout, raw, o)
 }
 
 func ones(n int) datacolumn.RowSet { return datacolumn.Mask{}.In(datacolumn.Run{To: int64(n)}, nil) }
