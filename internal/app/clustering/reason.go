@@ -104,6 +104,8 @@ func (m *measurer) whyUnbounded(c *schema.Column, add *action.Add) string {
 		return "the statistics lack numRecords, so the bounds can't be used"
 	case !in("nullCount", physical):
 		return "the statistics lack the null count, so the bounds can't be used"
+	case c.Type.Kind == schema.Decimal && !in("maxValues", physical):
+		return "the statistics lack the maximum, so the minimum of a decimal can't be used"
 	}
 	if isNaN(stats.Value("minValues", physical...)) || isNaN(stats.Value("maxValues", physical...)) {
 		return "a bound is NaN, which is ignored because some writers leave NaN out of bounds"

@@ -73,11 +73,15 @@ func valueAt(a arrow.Array, t schema.Type, i int) predicate.Value {
 	return v
 }
 
-// textClaims returns the facts in the JSON text of a file's statistics.
-func (v *verifier) textClaims(text string, trust colstats.Trust) ([]claim, error) {
-	claims, err := v.decode(text, trust)
-	if err != nil {
-		return nil, err
+// textClaims returns the facts in the JSON text of a file's statistics. Conflict checks believe some writers' bounds of
+// booleans, and then doubt a null count without them. A snapshot doesn't say who wrote a file, so both readings count.
+func (v *verifier) textClaims(text string, trust colstats.Trust) (claims []claim, _ error) {
+	for _, booleans := range []colstats.Trust{0, colstats.BooleanBounds} {
+		some, err := v.decode(text, trust|booleans)
+		if err != nil {
+			return nil, err
+		}
+		claims = append(claims, some...)
 	}
 	reversed, err := v.reversedBounds(colstats.Statistics(text))
 	return append(claims, reversed...), err

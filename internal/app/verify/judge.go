@@ -66,8 +66,7 @@ func (v *verifier) compare(ctx context.Context, f *file, r *result) error {
 		})
 	}
 	// A listing prefers the struct, but the text is copied to the next commit that gives the file a deletion vector.
-	// Conflict checks also believe some writers' bounds of booleans, and a snapshot doesn't say who wrote a file.
-	inText, err := v.textClaims(f.Stats, colstats.BooleanBounds)
+	inText, err := v.textClaims(f.Stats, 0)
 	if err != nil {
 		return err
 	}
@@ -86,7 +85,7 @@ func (v *verifier) record(f *file, found []Falsehood, summaries map[*schema.Colu
 		return nil
 	}
 	// A listing may trust the writer of a commit. What no trust can get out of the text must come from a struct.
-	trusted, err := v.textClaims(f.Stats, colstats.FullTrust|colstats.BooleanBounds)
+	trusted, err := v.textClaims(f.Stats, colstats.FullTrust)
 	if err != nil {
 		return err
 	}
