@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // takesOverFiles is for the many functions in which a variable hides package operation.
@@ -100,6 +101,12 @@ func checkAddedFeatures(t *candidate, w *winner) error {
 	if i := slices.IndexFunc(added, func(name string) bool { return features[name].bindsWriters }); i >= 0 {
 		return t.featureConflict(w, ProtocolChanged, FeatureAdded, added[i])
 	}
+	// The loser may have ignored metadata that lacked its feature, such as the property for change data. It binds now.
+	for _, n := range metadataNeeds(t.txn.Metadata) {
+		if n.lacks(t.txn.Protocol) && !n.lacks(w.Protocol) {
+			return t.featureConflict(w, ProtocolChanged, FeatureAdded, n.feature)
+		}
+	}
 	return nil
 }
 
@@ -168,7 +175,8 @@ func checkMetadata(t *candidate, w *winner) error {
 }
 
 // adoptable reports whether a commit prepared under t's metadata may be committed under theirs, as far as the
-// difference d is concerned.
+// difference d is concerned. The commit's files must mean the same under both. Don't assume that theirs comes from
+// ALTER TABLE: a RESTORE or a REPLACE can set any value.
 func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	if d.Field == "schemaString" {
 		return mappingEnabled(t, theirs) && onlyMappingAdded(d.Was, d.Now)
@@ -184,11 +192,12 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 		losesIDs := t.txn.KeepsRowIDs && t.read.removes.len() > 0
 		return turnsOn && supports(t.protocol, "rowTracking") && !losesIDs
 	case propRowIDColumn, propRowVersionColumn:
-		return theirs.Enabled(propRowTracking)
+		// If the column had a name, the loser's files may store values under it.
+		return d.Was == "" && theirs.Enabled(propRowTracking)
 	case propColumnMappingMode:
 		return mappingEnabled(t, theirs)
 	case propColumnMappingMaxID:
-		return true
+		return true // only new metadata depends on it
 	case propDeletionVectors:
 		return turnsOn && supports(t.protocol, "deletionVectors")
 	case propCheckpointPolicy:
@@ -203,12 +212,32 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	return false
 }
 
-// mappingEnabled reports whether theirs enables column mapping by name. This is the only change of the mapping mode
-// that leaves the names in data files and statistics as they are.
+// mappingEnabled reports whether theirs enables column mapping by name, with each field's name as its physical name.
+// This is the only change of the mapping mode that leaves the names in data files and statistics as they are.
 func mappingEnabled(t *candidate, theirs *action.Metadata) bool {
 	mode := func(m *action.Metadata) string { return strings.ToLower(m.Configuration[propColumnMappingMode]) }
 	was := mode(t.metadata)
-	return (was == "" || was == "none") && mode(theirs) == "name" && supports(t.protocol, "columnMapping")
+	turnsOn := (was == "" || was == "none") && mode(theirs) == "name"
+	if !turnsOn || !supports(t.protocol, "columnMapping") {
+		return false
+	}
+	// Even an unchanged schema may have other physical names, which had no effect so far. So may an unreadable one.
+	table, err := parsedTable(theirs)
+	return err == nil && !slices.ContainsFunc(table.Fields, hasOtherPhysicalName)
+}
+
+// hasOtherPhysicalName reports whether a field, or any field inside it, isn't stored under its own name.
+func hasOtherPhysicalName(f *schema.Field) bool {
+	return f.PhysicalName != f.Name || containsOtherPhysicalName(f.Type)
+}
+
+func containsOtherPhysicalName(t schema.Type) bool {
+	if !t.Kind.Container() {
+		return false
+	}
+	return slices.ContainsFunc(t.Nested.Fields, hasOtherPhysicalName) ||
+		containsOtherPhysicalName(t.Nested.Key) ||
+		containsOtherPhysicalName(t.Nested.Elem)
 }
 
 // mappingKeys are the keys that enabling column mapping adds to a column's metadata.

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,7 @@ func TestWhichChangesOfAPropertyAreAdopted(t *testing.T) {
 		turnOn = "->true false>true"
 		set    = "->1 ->2"
 	)
+	columns := tableText{columns: "id long " + mappingTo("id")}
 	for _, tt := range []struct {
 		property, values, feature string
 		with, without             string // the changes that are adopted
@@ -44,9 +46,9 @@ func TestWhichChangesOfAPropertyAreAdopted(t *testing.T) {
 	} {
 		tableWith := func(value string) string {
 			if value == "-" {
-				return table()
+				return columns.line("")
 			}
-			return table(tt.property + "=" + value)
+			return columns.line(tt.property + "=" + value)
 		}
 		for protocol, want := range map[string]string{listing(tt.feature, ""): tt.with, listing("", ""): tt.without} {
 			var got []string
@@ -59,6 +61,34 @@ func TestWhichChangesOfAPropertyAreAdopted(t *testing.T) {
 			}
 			if !slices.Equal(got, strings.Fields(want)) {
 				t.Errorf("%s under %s: %q are adopted, want %q", tt.property, protocol, got, want)
+			}
+		}
+	}
+}
+
+// mappingTo returns the metadata of a field with a physical name.
+func mappingTo(physical string) string {
+	return fmt.Sprintf(`{"delta.columnMapping.id":1,"delta.columnMapping.physicalName":%q}`, physical)
+}
+
+// The schema stays the same, so only the mode shows that its physical names begin to count.
+func TestMappingIsAdoptedOnlyIfAllFieldsKeepTheirNames(t *testing.T) {
+	structOf := func(typ, metadata string) string {
+		return `{"type":"struct","fields":[{"name":"a","type":` + typ + `,"metadata":` + metadata + `}]}`
+	}
+	for _, outer := range []string{
+		`%s`,
+		structOf(`%s`, mappingTo("a")),
+		structOf(`{"type":"array","elementType":%s}`, mappingTo("a")),
+		structOf(`{"type":"map","keyType":%s,"valueType":"long"}`, mappingTo("a")),
+		structOf(`{"type":"map","keyType":"long","valueType":%s}`, mappingTo("a")),
+	} {
+		for _, metadata := range []string{mappingTo("a"), mappingTo("A"), mappingTo("col-1"), "{}"} {
+			schema := fmt.Sprintf(outer, structOf(`"long"`, metadata))
+			winner := metadataLine(schema, propColumnMappingMode+"=name")
+			got := adopts(t, listing("columnMapping", ""), metadataLine(schema), winner)
+			if want := metadata == mappingTo("a"); got != want {
+				t.Errorf("%s: adopted is %t", schema, got)
 			}
 		}
 	}

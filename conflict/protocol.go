@@ -217,9 +217,8 @@ var basicFeatures = []string{"appendOnly", "invariants"}
 // features named in more, and those of before, the table's current protocol; before is nil for a new table. If before
 // supports all of them, the result is before. Neither of its versions is ever lowered.
 func ProtocolFor(m *action.Metadata, before *action.Protocol, more ...string) (*action.Protocol, error) {
-	c := &Checker{o: Options{Cache: NewWinnerCache(0)}}
 	wanted := slices.Clone(more)
-	for _, n := range c.metadataNeeds(m) {
+	for _, n := range metadataNeeds(m) {
 		wanted = append(wanted, n.feature)
 	}
 	for i := 0; i < len(wanted); i++ { // grows by the features that others include

@@ -30,7 +30,7 @@ func (c *Checker) checkRules(t *candidate) error {
 		return err
 	}
 	for _, check := range []func(*candidate) error{
-		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, checkManifest, c.checkMetadataNeeds,
+		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, checkManifest, checkMetadataNeeds,
 		checkSchema, checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, c.checkPartitionValues,
 	} {
 		if err := check(t); err != nil {

@@ -128,13 +128,13 @@ func domainFeature(domain string) string {
 
 // checkMetadataNeeds rejects metadata that needs a feature that the table doesn't have. Existing faults of the table
 // are accepted: a commit that changes something else doesn't have to repair them.
-func (c *Checker) checkMetadataNeeds(t *candidate) error {
+func checkMetadataNeeds(t *candidate) error {
 	own, protocol := first[*action.Metadata](t.actions), first[*action.Protocol](t.actions)
 	if own == nil && protocol == nil {
 		return nil
 	}
-	before := c.metadataNeeds(t.txn.Metadata)
-	for _, n := range c.metadataNeeds(t.metadata) {
+	before := metadataNeeds(t.txn.Metadata)
+	for _, n := range metadataNeeds(t.metadata) {
 		if !n.lacks(t.protocol) || slices.Contains(before, n) && n.lacks(t.txn.Protocol) {
 			continue
 		}
@@ -175,7 +175,7 @@ var columnFeatures = map[string]string{
 }
 
 // metadataNeeds returns the features that a table's metadata needs, in alphabetical order.
-func (c *Checker) metadataNeeds(m *action.Metadata) []need {
+func metadataNeeds(m *action.Metadata) []need {
 	if m == nil {
 		return nil
 	}

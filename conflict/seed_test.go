@@ -288,22 +288,20 @@ func TestNaNIsTrustedToWritersThatOrderIt(t *testing.T) {
 	}
 }
 
-// TestAdoptedMetadataBindsTheReadsAnew has a winner enable column mapping. Statistics written after it use physical
-// names.
+// TestAdoptedMetadataBindsTheReadsAnew has a winner enable column mapping. Statistics written after it still decide.
 func TestAdoptedMetadataBindsTheReadsAnew(t *testing.T) {
 	mapped := metadataLine(
 		`{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,`+
-			`"metadata":{"delta.columnMapping.id":1,"delta.columnMapping.physicalName":"col-1"}}]}`,
+			`"metadata":{"delta.columnMapping.id":1,"delta.columnMapping.physicalName":"id"}}]}`,
 		propColumnMappingMode+"=name")
 	protocol := `{"protocol":{"minReaderVersion":2,"minWriterVersion":7,"writerFeatures":["columnMapping",` +
 		`"invariants","appendOnly"]}}`
-	physical := func(low, high int) string { return strings.ReplaceAll(ids(low, high), `\"id\"`, `\"col-1\"`) }
 	for name, tt := range map[string]struct {
 		stats string
 		clear bool
 	}{
-		"by the physical name":              {physical(100, 200), true},
-		"the logical name is no name there": {ids(100, 200), false},
+		"outside the read": {ids(100, 200), true},
+		"within the read":  {ids(10, 200), false},
 	} {
 		r := race{loser: []string{remove("g")}, reads: func(txn *Transaction) { txn.Reads = []Read{{SQL: "id < 50"}} }}
 		log := logOf(t, 2, []string{add("v", ids(100, 200))}, []string{protocol, mapped}, []string{add("w", tt.stats)})
