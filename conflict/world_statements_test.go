@@ -24,6 +24,8 @@ var (
 	fifties  = idSpan{50, 59}
 	hundreds = idSpan{110, 119}
 	anyID    = idSpan{0, 199}
+	// Files and statistics have NULL for these rows. Their numbers only tell them apart.
+	nullIDs = idSpan{-10, -1}
 )
 
 var (
@@ -31,6 +33,7 @@ var (
 	markFifties       = smallStatement{"DELETE", "50s by vectors", func(p *smallPlan) { p.mark(fifties) }}
 	compactWithRecord = smallStatement{"OPTIMIZE", "with a record", func(p *smallPlan) { p.compact(p.concatenate) }}
 	backfillStatement = smallStatement{backfillOperation, "of all files", (*smallPlan).addAgain}
+	insertNull        = smallStatement{"WRITE", "NULL blindly", func(p *smallPlan) { p.insert(nullIDs.low) }}
 )
 
 // coreStatements are those whose effects on a loser last from one winner to the next.
@@ -99,6 +102,23 @@ var rareStatements = []smallStatement{
 	}},
 }
 
+// nullStatements write, read and delete NULL, in files with and without other values.
+var nullStatements = []smallStatement{
+	insertNull,
+	{"WRITE", "NULL and 50s blindly", func(p *smallPlan) { p.insert(nullIDs.low, 50) }},
+	{"WRITE", "70s after reading NULL", func(p *smallPlan) {
+		p.read(nullIDs)
+		p.insert(70)
+	}},
+	{"DELETE", "NULL by vectors", func(p *smallPlan) { p.mark(nullIDs) }},
+	{"DELETE", "NULL by rewriting", func(p *smallPlan) { p.rewrite(nullIDs) }},
+	{"DELETE", "all but NULL by vectors", func(p *smallPlan) { p.mark(anyID) }},
+	{"UPDATE", "30s to NULL", func(p *smallPlan) {
+		p.mark(thirties)
+		p.insert(nullIDs.low)
+	}},
+}
+
 // An idSpan is the condition that id is between two values.
 type idSpan struct{ low, high int64 }
 
@@ -126,13 +146,16 @@ type smallPlan struct {
 	conditions        []idSpan
 	seen              []int64 // the rows that met them
 	deleted, inserted []int64
+	before, after     smallDefinition
 }
 
 func (s *smallTable) plan(statement smallStatement, v smallVersion, writer int64) *smallPlan {
 	p := &smallPlan{smallStatement: statement, table: s, files: v.files, writer: writer}
+	p.before = v.definition
+	p.after = v.definition
 	p.txn = Transaction{
 		ReadVersion: v.number(), RowIDHighWaterMark: &v.mark,
-		Protocol: s.protocol, Metadata: s.metadata,
+		Protocol: s.protocol, Metadata: s.metadataOf(v.definition), KeepsRowIDs: true,
 		ReadFiles: []ReadFile{}, CommitInfo: infoOf(statement.operation),
 	}
 	statement.run(p)
@@ -154,6 +177,9 @@ func (p *smallPlan) read(span idSpan) {
 		return
 	}
 	sql := fmt.Sprintf("id BETWEEN %d AND %d", span.low, span.high)
+	if span == nullIDs {
+		sql = "id IS NULL"
+	}
 	if p.table.partitioned {
 		sql += fmt.Sprintf(" AND p BETWEEN %d AND %d", span.low/100, span.high/100)
 	}

@@ -20,9 +20,11 @@ import (
 
 // A smallShape is a variant of the small table.
 type smallShape struct {
-	partitioned bool   // by p, which is the hundreds of id
-	lacksRowIDs bool   // its first files were written before it supported row tracking
-	folder      string // of all data files, with its slash
+	partitioned bool            // by p, which is the hundreds of id
+	lacksRowIDs bool            // its first files were written before it supported row tracking
+	folder      string          // of all data files, with its slash
+	hasNull     bool            // in a third row of the second file
+	definition  smallDefinition // of version 1
 }
 
 // A smallTable has deletion vectors and row ids. A row is a value of the column id. Version 1 has three files:
@@ -34,7 +36,6 @@ type smallTable struct {
 	smallShape
 	data     *rowTable // has the data files and deletion vectors of all races
 	protocol *action.Protocol
-	metadata *action.Metadata
 	contents map[string][]int64                // by the last element of the path
 	sizes    map[string]int64                  // likewise
 	vectors  map[string]*deletionvector.Vector // by unique id
@@ -46,28 +47,30 @@ type smallVersion struct {
 	log   [][]string // the commits from version 0 on
 	files []*action.Add
 	mark  int64 // the highest row id that was ever given
+
+	definition smallDefinition
 }
 
 func (v smallVersion) number() int64 { return int64(len(v.log)) - 1 }
 
 func newSmallTable(t *testing.T, shape smallShape) *smallTable {
-	const protocol = `{"protocol":{"minReaderVersion":3,"minWriterVersion":7,"readerFeatures":["deletionVectors"],` +
-		`"writerFeatures":["deletionVectors","domainMetadata","rowTracking"]}}`
-	var columns tableText
-	if shape.partitioned {
-		columns.partition = "p"
-	}
-	metadata := columns.line(propDeletionVectors + "=true")
+	const protocol = `{"protocol":{"minReaderVersion":3,"minWriterVersion":7,` +
+		`"readerFeatures":["columnMapping","deletionVectors"],` +
+		`"writerFeatures":["columnMapping","deletionVectors","domainMetadata","rowTracking"]}}`
 	s := &smallTable{
 		smallShape: shape,
 		data:       newRowTable(t),
 		protocol:   first[*action.Protocol](parse(t, protocol)),
-		metadata:   first[*action.Metadata](parse(t, metadata)),
 	}
-	empty := smallVersion{log: [][]string{{protocol, metadata}}, mark: noMark}
+	metadata := text([]action.Action{s.metadataOf(shape.definition)})
+	empty := smallVersion{log: [][]string{{protocol, metadata}}, mark: noMark, definition: shape.definition}
+	second := []int64{50, 60}
+	if shape.hasNull {
+		second = append(second, nullIDs.low)
+	}
 	actions := []action.Action{
 		s.without(s.file(0, 10, 20, 30, 40), 10),
-		s.file(0, 50, 60),
+		s.file(0, second...),
 		s.file(0, 110, 120),
 	}
 	if !shape.lacksRowIDs {
@@ -84,7 +87,11 @@ func (s *smallTable) file(writer int64, ids ...int64) *action.Add {
 		name += fmt.Sprint("-", id)
 	}
 	if s.contents[name] == nil {
-		data := parquettest.FileOf(s.data.t, ids...)
+		valid := make([]bool, len(ids))
+		for i, id := range ids {
+			valid[i] = !nullIDs.has(id)
+		}
+		data := parquettest.FileWithNulls(s.data.t, ids, valid)
 		s.data.put(s.folder+name, data)
 		put(&s.contents, name, ids)
 		put(&s.sizes, name, int64(len(data)))
@@ -99,9 +106,14 @@ func (s *smallTable) file(writer int64, ids ...int64) *action.Add {
 }
 
 func tightStats(records int, live []int64) string {
+	values := slices.DeleteFunc(slices.Clone(live), nullIDs.has)
+	nulls := len(live) - len(values)
+	if len(values) == 0 {
+		return fmt.Sprintf(`{"numRecords":%d,"nullCount":{"id":%d},"tightBounds":true}`, records, nulls)
+	}
 	return fmt.Sprintf(
-		`{"numRecords":%d,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0},"tightBounds":true}`,
-		records, slices.Min(live), slices.Max(live))
+		`{"numRecords":%d,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":%d},"tightBounds":true}`,
+		records, slices.Min(values), slices.Max(values), nulls)
 }
 
 // without returns a file with a new deletion vector that has exactly the given ids, and with tight bounds.
@@ -163,9 +175,10 @@ func (s *smallTable) vector(d *action.DeletionVector) *deletionvector.Vector {
 // committing returns the next version.
 func (v smallVersion) committing(actions []action.Action) smallVersion {
 	return smallVersion{
-		log:   append(slices.Clip(v.log), []string{text(actions)}),
-		files: v.filesAfter(actions),
-		mark:  markAfter(v.mark, actions),
+		log:        append(slices.Clip(v.log), []string{text(actions)}),
+		files:      v.filesAfter(actions),
+		mark:       markAfter(v.mark, actions),
+		definition: v.definition,
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 // read what its isolation level requires, and its rebased commit must change exactly the rows that it meant to change.
 // Invariants 1, 4 and 8.
 //
-// Each test also states how many losers are cleared, because a check that clears none would pass. If you make the check
-// more or less cautious on purpose, update these numbers.
+// A check that clears no loser would pass, so testdata/worlds records which ones are cleared. testdata/README.md
+// explains how to read and rewrite these files.
 
 var (
 	allLevels   = []Level{Serializable, WriteSerializable, SnapshotIsolation}
@@ -28,96 +28,124 @@ var (
 
 func TestWorldInEachMode(t *testing.T) {
 	playWorlds(t, smallWorld{winners: allStatements, losers: allStatements, levels: allLevels}, []smallRules{
-		{name: "off", cleared: 361},
-		{name: "stats", options: Options{Mode: Stats}, cleared: 509},
-		{name: "exact", options: Options{Mode: Exact}, cleared: 516},
+		{name: "off"},
+		{name: "stats", options: Options{Mode: Stats}},
+		{name: "exact", options: Options{Mode: Exact}},
 	})
 }
 
 func TestWorldWithEachRowOption(t *testing.T) {
 	playWorlds(t, smallWorld{winners: allStatements, losers: allStatements}, []smallRules{
-		{name: "RowLevel", options: Options{Mode: Stats, RowLevel: true}, cleared: 162},
-		{name: "RowLevel in mode off", options: Options{RowLevel: true}, cleared: 81},
-		{name: "RemovedRows", options: Options{Mode: Exact, RemovedRows: true}, cleared: 163},
-		{name: "Rearranged", options: Options{Mode: Stats, Rearranged: true}, cleared: 157},
-		{name: "Compaction", options: Options{Mode: Stats, Compaction: true}, cleared: 239},
-		{name: "PartialCompaction", partial: true, cleared: 111},
+		{name: "RowLevel", options: Options{Mode: Stats, RowLevel: true}},
+		{name: "RowLevel in mode off", options: Options{RowLevel: true}},
+		{name: "RemovedRows", options: Options{Mode: Exact, RemovedRows: true}},
+		{name: "Rearranged", options: Options{Mode: Stats, Rearranged: true}},
+		{name: "Compaction", options: Options{Mode: Stats, Compaction: true}},
+		{name: "PartialCompaction", partial: true},
 	})
 }
 
 func TestWorldWithAllRowOptions(t *testing.T) {
 	playWorlds(t, smallWorld{winners: allStatements, losers: allStatements, levels: allLevels}, []smallRules{
-		{name: "checker", options: allRowOptions, partial: true, cleared: 849},
-		{name: "engine", engine: true, cleared: 783},
+		{name: "checker", options: allRowOptions, partial: true},
+		{name: "engine", engine: true},
 	})
 }
 
 func TestWorldWithPartitions(t *testing.T) {
 	w := smallWorld{shape: smallShape{partitioned: true}, winners: allStatements, losers: allStatements}
 	playWorlds(t, w, []smallRules{
-		{name: "off", cleared: 96},
-		{name: "stats", options: Options{Mode: Stats}, cleared: 152},
-		{name: "by rows", options: allRowOptions, cleared: 261},
-		{name: "no predicates", options: allRowOptions, loser: omitPredicates, cleared: 188},
-		{name: "bare removes", options: allRowOptions, winner: omitPartitionsOfRemoves, cleared: 261},
+		{name: "off"},
+		{name: "stats", options: Options{Mode: Stats}},
+		{name: "by rows", options: allRowOptions},
+		{name: "no predicates", options: allRowOptions, loser: omitPredicates},
+		{name: "bare removes", options: allRowOptions, winner: omitPartitionsOfRemoves},
 	})
 }
 
 func TestWorldWithVagueReads(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, losers: allStatements}, []smallRules{
-		{name: "no predicates", options: allRowOptions, loser: omitPredicates, cleared: 80},
-		{name: "whole table", options: allRowOptions, loser: readWholeTable, cleared: 80},
-		{name: "subquery", options: allRowOptions, loser: readBy(withSubquery), cleared: 80},
-		{name: "syntax error", options: allRowOptions, loser: readBy("id IN ("), cleared: 80},
-		{name: "absolute paths", options: allRowOptions, loser: readByAbsolutePaths, cleared: 140},
+		{name: "no predicates", options: allRowOptions, loser: omitPredicates},
+		{name: "whole table", options: allRowOptions, loser: readWholeTable},
+		{name: "subquery", options: allRowOptions, loser: readBy(withSubquery)},
+		{name: "syntax error", options: allRowOptions, loser: readBy("id IN (")},
+		{name: "absolute paths", options: allRowOptions, loser: readByAbsolutePaths},
 	})
 }
 
 // Under SnapshotIsolation, no added file hides a missed conflict over a removed one.
 func TestWorldWithReadsOfTheWholeTable(t *testing.T) {
 	playWorlds(t, smallWorld{winners: allStatements, losers: commonStatements, levels: allLevels}, []smallRules{
-		{name: "some files are listed", options: allRowOptions, loser: readWholeTableBesideFiles, cleared: 267},
+		{name: "some files are listed", options: allRowOptions, loser: readWholeTableBesideFiles},
 	})
 }
 
 func TestWorldWithRareStatements(t *testing.T) {
 	statements := slices.Concat(commonStatements, rareStatements)
 	playWorlds(t, smallWorld{winners: statements, losers: statements}, []smallRules{
-		{name: "all options", options: allRowOptions, partial: true, cleared: 114},
-		{name: "no Compaction", options: Options{Mode: Exact, RemovedRows: true, Rearranged: true}, cleared: 68},
+		{name: "all options", options: allRowOptions, partial: true},
+		{name: "no Compaction", options: Options{Mode: Exact, RemovedRows: true, Rearranged: true}},
+	})
+}
+
+func TestWorldWithNulls(t *testing.T) {
+	statements := slices.Concat(coreStatements, nullStatements)
+	w := smallWorld{shape: smallShape{hasNull: true}, winners: statements, losers: statements, levels: tableLevels}
+	playWorlds(t, w, []smallRules{
+		{name: "stats", options: Options{Mode: Stats}},
+		{name: "by rows", options: allRowOptions, partial: true},
+	})
+}
+
+func TestWorldWithChangesOfMetadata(t *testing.T) {
+	statements := slices.Concat(coreStatements, definingStatements, []smallStatement{insertNull})
+	w := smallWorld{winners: statements, losers: statements, levels: tableLevels}
+	w.shape.definition.tracking = firstTracking
+	playWorlds(t, w, []smallRules{
+		{name: "off"},
+		{name: "by rows", options: allRowOptions, partial: true},
+		{name: "engine", engine: true},
+	})
+}
+
+// The second winner meets a loser that has adopted metadata, or has been rebased.
+func TestWorldWithChangesOfMetadataAmongTwoWinners(t *testing.T) {
+	winners := slices.Concat(definingStatements, []smallStatement{markThirties, compactWithRecord})
+	playWorlds(t, smallWorld{winners: winners, depth: 2, losers: commonStatements}, []smallRules{
+		{name: "by rows", options: allRowOptions},
 	})
 }
 
 func TestWorldWithoutCommitInfo(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, losers: commonStatements, lacksInfo: true}, []smallRules{
-		{name: "by rows", options: allRowOptions, cleared: 60},
+		{name: "by rows", options: allRowOptions},
 	})
 }
 
 func TestWorldWithoutReadFiles(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, losers: allStatements}, []smallRules{
-		{name: "off", loser: omitReadFiles, cleared: 34},
-		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 140},
-		{name: "engine", engine: true, loser: omitReadFiles, cleared: 101},
+		{name: "off", loser: omitReadFiles},
+		{name: "by rows", options: allRowOptions, loser: omitReadFiles},
+		{name: "engine", engine: true, loser: omitReadFiles},
 	})
 }
 
 // Without the read version, only the winners' removes show which files the loser may have read.
 func TestWorldAfterACleanUpOfTheLog(t *testing.T) {
 	playWorlds(t, smallWorld{winners: allStatements, losers: commonStatements, oldest: 2}, []smallRules{
-		{name: "RowLevel", options: Options{Mode: Stats, RowLevel: true}, loser: omitReadFiles, cleared: 50},
-		{name: "RemovedRows", options: Options{Mode: Exact, RemovedRows: true}, loser: omitReadFiles, cleared: 52},
-		{name: "Rearranged", options: Options{Mode: Stats, Rearranged: true}, loser: omitReadFiles, cleared: 49},
-		{name: "Compaction", options: Options{Mode: Stats, Compaction: true}, loser: omitReadFiles, cleared: 88},
+		{name: "RowLevel", options: Options{Mode: Stats, RowLevel: true}, loser: omitReadFiles},
+		{name: "RemovedRows", options: Options{Mode: Exact, RemovedRows: true}, loser: omitReadFiles},
+		{name: "Rearranged", options: Options{Mode: Stats, Rearranged: true}, loser: omitReadFiles},
+		{name: "Compaction", options: Options{Mode: Stats, Compaction: true}, loser: omitReadFiles},
 	})
 }
 
 func TestWorldWithShortcutsForRows(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, losers: allStatements}, []smallRules{
-		{name: "FindRow", options: allRowOptions, loser: findOwnRows, cleared: 140},
-		{name: "MarksRowsRead", options: allRowOptions, loser: promiseMarks, cleared: 140},
-		{name: "SparkStatement", options: allRowOptions, loser: runBySpark, cleared: 140},
-		{name: "subquery in Spark", options: allRowOptions, loser: runSubqueryBySpark, cleared: 80},
+		{name: "FindRow", options: allRowOptions, loser: findOwnRows},
+		{name: "MarksRowsRead", options: allRowOptions, loser: promiseMarks},
+		{name: "SparkStatement", options: allRowOptions, loser: runBySpark},
+		{name: "subquery in Spark", options: allRowOptions, loser: runSubqueryBySpark},
 	})
 }
 
@@ -125,7 +153,7 @@ func TestWorldWithUnreadableFiles(t *testing.T) {
 	o := allRowOptions
 	o.DataFiles = &storetest.Mem{}
 	playWorlds(t, smallWorld{winners: allStatements, losers: allStatements}, []smallRules{
-		{name: "by rows", options: o, cleared: 161},
+		{name: "by rows", options: o},
 	})
 }
 
@@ -133,8 +161,8 @@ func TestWorldWithABackfill(t *testing.T) {
 	statements := append(slices.Clip(commonStatements), backfillStatement)
 	w := smallWorld{shape: smallShape{lacksRowIDs: true}, winners: statements, losers: statements}
 	playWorlds(t, w, []smallRules{
-		{name: "off", cleared: 35},
-		{name: "by rows", options: allRowOptions, cleared: 93},
+		{name: "off"},
+		{name: "by rows", options: allRowOptions},
 	})
 }
 
@@ -142,35 +170,41 @@ func TestWorldWithABackfillAmongThreeWinners(t *testing.T) {
 	winners := []smallStatement{markThirties, markFifties, backfillStatement}
 	w := smallWorld{shape: smallShape{lacksRowIDs: true}, winners: winners, depth: 3, losers: commonStatements}
 	playWorlds(t, w, []smallRules{
-		{name: "by rows", options: allRowOptions, cleared: 194},
+		{name: "by rows", options: allRowOptions},
 	})
 }
 
 // A winner that spells a path in another way leaves the old file in the table, or adds it a second time.
+//
+// These settings are left out because they fail. The loser misses rows that the winner has doubled, as docs/engine.md
+// warns:
+//   - a winner with escapeFiles, and a loser with readByAbsolutePaths
+//   - a winner with escapeFiles or escapeRemoves, and a loser with omitReadFiles, if an Engine checks or the log lacks
+//     the read version
 func TestWorldWithOtherSpellings(t *testing.T) {
 	w := smallWorld{shape: smallShape{folder: "ä/"}, winners: commonStatements, losers: commonStatements}
 	playWorlds(t, w, []smallRules{
-		{name: "none", options: allRowOptions, cleared: 72},
-		{name: "winner's adds", options: allRowOptions, winner: escapeAdds, cleared: 56},
-		{name: "winner's removes", options: allRowOptions, winner: escapeRemoves, cleared: 42},
-		{name: "winner's files", options: allRowOptions, winner: escapeFiles, cleared: 42},
-		{name: "loser's files", options: allRowOptions, loser: escapeFiles, cleared: 72},
-		{name: "no read files", options: allRowOptions, winner: escapeFiles, loser: omitReadFiles, cleared: 42},
-		{name: "whole table", options: allRowOptions, winner: escapeFiles, loser: readWholeTable, cleared: 14},
+		{name: "none", options: allRowOptions},
+		{name: "winner's adds", options: allRowOptions, winner: escapeAdds},
+		{name: "winner's removes", options: allRowOptions, winner: escapeRemoves},
+		{name: "winner's files", options: allRowOptions, winner: escapeFiles},
+		{name: "loser's files", options: allRowOptions, loser: escapeFiles},
+		{name: "no read files", options: allRowOptions, winner: escapeFiles, loser: omitReadFiles},
+		{name: "whole table", options: allRowOptions, winner: escapeFiles, loser: readWholeTable},
 	})
 }
 
 func TestWorldWithTwoWinners(t *testing.T) {
 	w := smallWorld{winners: commonStatements, depth: 2, losers: commonStatements, levels: tableLevels}
 	playWorlds(t, w, []smallRules{
-		{name: "by rows", options: allRowOptions, partial: true, cleared: 1184},
+		{name: "by rows", options: allRowOptions, partial: true},
 	})
 }
 
 // A sorting may move a row that the loser has read to a file that it doesn't change. The next winner deletes it there.
 func TestWorldWithTwoWinnersAndNoReadFiles(t *testing.T) {
 	playWorlds(t, smallWorld{winners: commonStatements, depth: 2, losers: commonStatements}, []smallRules{
-		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 536},
+		{name: "by rows", options: allRowOptions, loser: omitReadFiles},
 	})
 }
 
@@ -183,14 +217,14 @@ func TestWorldWithACompactionOfTwoPartitions(t *testing.T) {
 		losers: []smallStatement{markThirties},
 	}
 	playWorlds(t, w, []smallRules{
-		{name: "by rows", options: allRowOptions, loser: omitReadFiles, cleared: 4},
+		{name: "by rows", options: allRowOptions, loser: omitReadFiles},
 	})
 }
 
 func TestWorldWithThreeWinners(t *testing.T) {
 	w := smallWorld{winners: coreStatements, depth: 3, losers: commonStatements, levels: []Level{WriteSerializable}}
 	playWorlds(t, w, []smallRules{
-		{name: "by rows", options: allRowOptions, cleared: 693},
+		{name: "by rows", options: allRowOptions},
 	})
 }
 
@@ -212,7 +246,6 @@ type smallRules struct {
 	partial       bool             // as CommitOptions.PartialCompaction
 	engine        bool             // an Engine checks by rows, instead of a Checker with the options
 	winner, loser func(*smallPlan) // change how a transaction is written down; may be nil
-	cleared       int
 }
 
 // A smallHistory is what the winners have made of the table.
@@ -230,6 +263,7 @@ func playWorlds(t *testing.T, w smallWorld, all []smallRules) {
 	if w.levels == nil {
 		w.levels = []Level{Serializable}
 	}
+	var charts []smallChart
 	for _, rules := range all {
 		game := smallGame{t: t, smallWorld: w, rules: rules, table: table}
 		for _, statement := range w.losers {
@@ -240,21 +274,24 @@ func playWorlds(t *testing.T, w smallWorld, all []smallRules) {
 			}
 			game.plans = append(game.plans, p)
 		}
-		game.extend(smallHistory{smallVersion: table.start})
-		if game.cleared != rules.cleared {
-			t.Errorf("%s: %d of %d losers are cleared, want %d", rules.name, game.cleared, game.races, rules.cleared)
+		for _, level := range w.levels {
+			title := fmt.Sprintf("%s, %s", rules.name, level)
+			game.charts = append(game.charts, smallChart{title: title, marks: make([]string, len(w.losers))})
 		}
+		game.extend(smallHistory{smallVersion: table.start})
+		charts = append(charts, game.charts...)
 	}
+	w.compareWithGolden(t, charts)
 }
 
 // A smallGame plays a world by one set of rules.
 type smallGame struct {
 	smallWorld
-	t              *testing.T
-	rules          smallRules
-	table          *smallTable
-	plans          []*smallPlan // of the losers
-	races, cleared int
+	t      *testing.T
+	rules  smallRules
+	table  *smallTable
+	plans  []*smallPlan // of the losers
+	charts []smallChart // by level
 }
 
 // extend plays all races that begin with a history.
@@ -284,6 +321,7 @@ func (g *smallGame) win(h smallHistory, statement smallStatement) smallHistory {
 		actions = actions[1:]
 	}
 	h.smallVersion = h.committing(actions)
+	h.definition = p.after
 	h.winners = append(slices.Clip(h.winners), statement)
 	h.sortings = c.sortings.recent
 	switch {
@@ -298,16 +336,19 @@ func (g *smallGame) win(h smallHistory, statement smallStatement) smallHistory {
 // race checks each loser against the winners of a history.
 func (g *smallGame) race(h smallHistory) {
 	check := g.checkFunc(h)
-	for _, level := range g.levels {
-		for _, p := range g.plans {
+	for l, level := range g.levels {
+		chart := &g.charts[l]
+		chart.winners = append(chart.winners, h.winners)
+		for loser, p := range g.plans {
 			txn := p.txn
 			txn.Isolation = &Isolation{Level: level}
 			result, err := check(&txn)
-			g.races++
+			mark := conflictMark
 			if result.Outcome == Clear {
-				g.cleared++
-				err = cmp.Or(p.judgeReads(h, level), p.judgeCommit(h, result))
+				mark = clearedMark
+				err = cmp.Or(p.judgeReads(h, level), p.judgeCommit(h, result), p.judgeDefinition(h, result))
 			}
+			chart.marks[loser] += mark
 			if err != nil {
 				g.t.Fatalf("%s, %s: %q loses to %q: %v\n%s", g.rules.name, level, p, h.winners, err, result.Commit())
 			}
@@ -389,7 +430,7 @@ func readWholeTable(p *smallPlan) {
 	if len(p.conditions) > 0 {
 		p.txn.ReadWholeTable = true
 		p.txn.ReadFiles = nil
-		p.conditions = []idSpan{anyID}
+		p.conditions = []idSpan{anyID, nullIDs}
 		p.seen = p.table.live(p.files...)
 	}
 }

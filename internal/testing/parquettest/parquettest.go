@@ -15,9 +15,15 @@ import (
 // FileOf returns a Parquet file whose only column, id, has the given values.
 func FileOf(t testing.TB, ids ...int64) []byte {
 	t.Helper()
+	return FileWithNulls(t, ids, nil)
+}
+
+// FileWithNulls is like [FileOf], with NULL where valid is false. If valid is nil, all values are valid.
+func FileWithNulls(t testing.TB, ids []int64, valid []bool) []byte {
+	t.Helper()
 	b := array.NewInt64Builder(memory.DefaultAllocator)
 	defer b.Release()
-	b.AppendValues(ids, nil)
+	b.AppendValues(ids, valid)
 	column := b.NewArray()
 	defer column.Release()
 	s := arrow.NewSchema([]arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64, Nullable: true}}, nil)
