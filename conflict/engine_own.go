@@ -43,7 +43,9 @@ func (o callerCommit) resolve(checked error, winners []*Winner) error {
 	return checked
 }
 
-func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", cause, ErrOutcomeUnknown) }
+func unknownOutcome(cause error) error {
+	return fmt.Errorf("%w: %w", withoutAdvice(cause), ErrOutcomeUnknown)
+}
 
 // find returns an error if a winner is the commit, or may be. It looks past a winner that has ended the check: an
 // earlier check may have cleared that one, such as by a file that can't be opened now.

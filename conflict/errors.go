@@ -477,6 +477,7 @@ var ErrOutcomeUnknown = errors.New("commit outcome unknown: the transaction may 
 // An OutcomeUnknownError reports that a commit may have been written, or may still be written. It is not safe to retry
 // the work or to clean up after it. [Committer.Resolve] finds the outcome later. If the error matches
 // [logstore.ErrNotDurable], the commit is visible in the log, but a power failure may undo it.
+// It matches its cause, but never an error that allows a retry, such as [ErrRetriesExhausted] or [ErrCleanedUp].
 type OutcomeUnknownError struct {
 	Version int64  // the version that was tried
 	TxnID   string // commitInfo.txnId of the commit, or of a member if it is a shared version: see [Holds]
@@ -499,7 +500,7 @@ func (e *OutcomeUnknownError) Error() string {
 		e.TxnID, e.Version, errtext.Cause(e.Err))
 }
 
-func (e *OutcomeUnknownError) Unwrap() error        { return e.Err }
+func (e *OutcomeUnknownError) Unwrap() error        { return withoutAdvice(e.Err) }
 func (e *OutcomeUnknownError) Is(target error) bool { return target == ErrOutcomeUnknown }
 
 // ErrRetriesExhausted matches every [RetriesExhaustedError].

@@ -113,7 +113,8 @@ func (s *service) resolve(ctx context.Context, unknown *conflict.OutcomeUnknownE
 		}
 	}
 	if err != nil || fate != conflict.Landed && fate != conflict.Lost {
-		return false, errors.Join(unknown, err)
+		unknown.Err = errors.Join(unknown.Err, err) // as a cause, err can't suggest a retry
+		return false, unknown
 	}
 	return fate == conflict.Lost, nil
 }

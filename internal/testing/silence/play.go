@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -138,7 +139,7 @@ func (r *run) inTime(ctx context.Context, c Call) (answer string, failure, err e
 	if late {
 		err = fmt.Errorf("the call has not ended in %v, and then returned %v", limit, failure)
 	}
-	return answer, failure, err
+	return answer, failure, errors.Join(err, advice.Check(failure))
 }
 
 // within calls f, and reports whether it took longer than limit. It then ends the trouble, so that f can return.

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -381,6 +382,9 @@ func (w *writer) note(kind string, r change.Result) {
 func (w *writer) outcomeOf(t *work, id string, version int64, err error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if mixed := advice.Check(err); mixed != nil {
+		return mixed
+	}
 	open := (*conflict.OutcomeUnknownError)(nil)
 	switch {
 	case err == nil && id == "":

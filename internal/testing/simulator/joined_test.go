@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
@@ -145,6 +146,9 @@ func (b *guestBook) verify(entries []*entry) (resolved int) {
 	}
 	want := map[string]int{}
 	for _, e := range entries {
+		if mixed := advice.Check(e.err); mixed != nil {
+			t.Error(mixed)
+		}
 		applied := e.err == nil
 		if unknown, ok := errors.AsType[*conflict.OutcomeUnknownError](e.err); ok {
 			fate, err := near.Resolve(ctx, unknown)

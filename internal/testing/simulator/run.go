@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/opening"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -315,6 +316,9 @@ func (r *run) transaction(ctx context.Context, a *actor, number int64, cache *co
 	endPause(done, err)
 	var open *conflict.OutcomeUnknownError
 	for err != nil && errors.As(err, &open) {
+		if mixed := advice.Check(err); mixed != nil {
+			return mixed
+		}
 		r.open[w.name] = append(r.open[w.name], open)
 		w.txn.CommitInfo.SetString("txnId", open.TxnID)
 		if d.once(2) {

@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -502,7 +503,7 @@ func (p *process) prepare(ctx context.Context, d dice, txn *conflict.Transaction
 
 // record records what a caller was told. It returns the error if the outcome is unknown.
 func (p *process) record(w *work, done conflict.Committed, err error) (open *conflict.OutcomeUnknownError) {
-	what, wrong := "failed", error(nil)
+	what, wrong := "failed", advice.Check(err)
 	p.mu.Lock()
 	switch {
 	case err == nil:

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/advice"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -247,6 +248,9 @@ func (w *week) tell(c committer, txn *conflict.Transaction, path string) bool {
 		again = true
 		time.Sleep(w.some(time.Hour))
 		done, err = c.Commit(context.Background(), txn)
+	}
+	if mixed := advice.Check(err); mixed != nil {
+		w.t.Error(mixed)
 	}
 	w.resolve(err, path)
 	w.mu.Lock()
