@@ -167,13 +167,32 @@ func (c *Committer) inDanger(m *member) bool {
 	}
 	txn := m.candidate.txn
 	c.notifyMoved() // the member may have been checked against commits that another goroutine has only just read
-	// The wall clock goes on while the machine is suspended.
-	age := max(time.Now().Round(0).Sub(m.existed.At), c.o.Clock.Now().Sub(m.existed.At))
 	_, swept := c.hazards.Sweeping(m.written)
 	vacuum, pause := c.hazards.Since(m.existed)
 	vacuum = vacuum || !m.confirmed && (txn.restores() || c.mayMissHazards(m))
 	pause = pause || c.line.PausedSince(m.existed.At)
-	return age >= safeAge(m) || swept || vacuum || pause && hasFileTimes(txn)
+	return c.isOld(m) || swept || vacuum || pause && hasFileTimes(txn)
+}
+
+func (c *Committer) isOld(m *member) bool {
+	return c.since(instant{m.existed.At, m.existed.At}) >= safeAge(m)
+}
+
+// since goes by the wall clock, too, because that goes on while the machine is suspended.
+func (c *Committer) since(at instant) time.Duration {
+	return max(time.Now().Round(0).Sub(at.machine), c.o.Clock.Now().Sub(at.clock))
+}
+
+var errFilesAged = fmt.Errorf("a vacuum may have deleted files during a stall: %w", logstore.ErrNotWritten)
+
+// filesHaveAged reports whether the files have come into danger since they were judged. A process can be frozen in any
+// request. Confirmed files, and those of a repeated write, are safe for as long as a notice holds.
+func (g *commitGroup) filesHaveAged() bool {
+	stalled := g.c.since(g.judged) >= notice.Valid
+	return slices.ContainsFunc(g.members, func(m *member) bool {
+		unconfirmed := g.state == idle && !m.confirmed && !m.existed.At.IsZero() // a collector knows no ages
+		return g.c.guardsFiles(m) && (stalled || unconfirmed && g.c.isOld(m))
+	})
 }
 
 // mayMissHazards reports whether an unread commit may be newer than a member's files. A search leaves such commits if
@@ -214,6 +233,9 @@ func hasFileTimes(txn *Transaction) bool {
 // confirmFiles checks that the files in danger still exist, and fails the members that have lost one. It reports
 // whether the group may go on to write. Otherwise it has dealt with a failure of the store.
 func (g *commitGroup) confirmFiles(ctx context.Context) bool {
+	if g.state == idle {
+		g.judged = g.c.now()
+	}
 	var endangered []*member
 	for _, m := range g.members {
 		if g.state == idle && g.c.inDanger(m) {

@@ -122,7 +122,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	if err != nil { // too large, for example. Other errors occur again when the members are written
 		g.refusals = maxRefusals
 	}
-	if err != nil || len(g.members) == 0 || ctx.Err() != nil || g.offeredFrom() != from {
+	if err != nil || len(g.members) == 0 || ctx.Err() != nil || g.offeredFrom() != from || g.filesHaveAged() {
 		g.offer = nil
 	}
 	return g.offer

@@ -58,8 +58,9 @@ func (l *Line) newClaim(prefix string, lease time.Duration) *Claim {
 func (l *Line) ForCommit() *Claim {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	rank := fmt.Sprintf("%s%020d", logPrefix, l.clock.Now().Add(-pacing.SameAge).UnixMicro())
 	c := l.newClaim(logPrefix, claimLease)
-	c.rank = fmt.Sprintf("%s%020d", logPrefix, l.clock.Now().Add(-pacing.SameAge).UnixMicro())
+	c.rank = min(rank, c.name) // the clock may jump between its readings, and no claim may wait for itself
 	return c
 }
 

@@ -381,3 +381,24 @@ func TestFormatOfClaims(t *testing.T) {
 		}
 	})
 }
+
+// A leapingClock moves by a step at each reading.
+type leapingClock struct {
+	retry.Clock
+	now  time.Time
+	step time.Duration
+}
+
+func (c *leapingClock) Now() time.Time {
+	c.now = c.now.Add(c.step)
+	return c.now
+}
+
+func TestNoClaimWaitsForItself(t *testing.T) {
+	for _, step := range []time.Duration{-time.Minute, 0, time.Minute} {
+		c := NewLine(memstore.New(), &leapingClock{retry.Machine, time.Now(), step}).ForCommit()
+		if c.name < c.rank {
+			t.Errorf("with steps of %v, %s waits for all claims before %s", step, c.name, c.rank)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package conflict
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/notice"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// A thawedClock is ahead by the time for which its process was frozen.
+type thawedClock struct {
+	retry.Clock
+	ahead atomic.Int64
+}
+
+func (c *thawedClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+
+// Writing the merged vectors is the last request before the commit.
+func TestFilesAreJudgedAfterTheLastRequest(t *testing.T) {
+	for _, tt := range []struct {
+		name        string
+		age, frozen time.Duration
+		want        error // nil if no vacuum runs during the freeze
+	}{
+		{"new files are vacuumed", 0, 2 * time.Hour, ErrFilesGone},
+		{"new files stay", 0, 2 * time.Hour, nil},
+		{"files come of age", notice.Valid - time.Second, 2 * time.Second, ErrFilesGone},
+		{"the notice of old files expires", notice.Valid, 2 * time.Hour, ErrFilesGone},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMarkingRace(t)
+			m.loser.Actions = append(m.loser.Actions, ten(m.rowTable, "new"))
+			m.loser.began = time.Now()
+			m.loser.WrittenSince = time.Now()
+			time.Sleep(tt.age)
+			clock := &thawedClock{Clock: retry.Machine}
+			store := m.faulty(func(c storetest.Call) storetest.Fault {
+				writesVector := c.Op == storetest.PutIfAbsent && strings.HasSuffix(c.Name, ".bin")
+				if writesVector && clock.ahead.CompareAndSwap(0, int64(tt.frozen)) && tt.want != nil {
+					if err := m.store.Delete(t.Context(), "new"); err != nil {
+						t.Error(err)
+					}
+				}
+				return nil
+			})
+			o := CommitOptions{ConfirmFiles: true, Clock: clock}
+			o.Mode = Stats
+			o.RowLevel = true
+			c := newCommitter(t, store, o)
+			defer c.Close()
+			if _, err := c.Commit(t.Context(), m.loser); !errors.Is(err, tt.want) {
+				t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
+			}
+		})
+	}
+}
