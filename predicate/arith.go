@@ -125,7 +125,7 @@ func (b *binder) datetimeArith(e *Arith, l, r Expr) (Expr, error) {
 		if e.Op == Sub {
 			name = "date_sub"
 		}
-		return b.call(&Call{Name: name, Args: []Expr{l, r}}) // never fails, so Try has no effect
+		return b.callBound(name, l, r) // never fails, so Try has no effect
 	case lt.Kind == schema.Date && rt.Kind == schema.Interval && !ofMonths(rt) && rt != dayInterval:
 		return b.datetimeArith(e, b.cast(l, schema.Type{Kind: schema.Timestamp}), r)
 	case datetime(lt.Kind) && rt.Kind == schema.Interval:
@@ -168,9 +168,9 @@ func (b *binder) moved(op ArithOp, x Expr, interval Value) (Expr, error) {
 	months, date := ofMonths(interval.Type), x.Type().Kind == schema.Date
 	switch {
 	case date && months:
-		return b.call(&Call{Name: "add_months", Args: []Expr{x, &Literal{Value: IntOf(schema.Integer, n)}}})
+		return b.callBound("add_months", x, &Literal{Value: IntOf(schema.Integer, n)})
 	case date:
-		return b.call(&Call{Name: "date_add", Args: []Expr{x, &Literal{Value: IntOf(schema.Integer, n/microsPerDay)}}})
+		return b.callBound("date_add", x, &Literal{Value: IntOf(schema.Integer, n/microsPerDay)})
 	}
 	steps := []struct {
 		unit string
@@ -185,11 +185,7 @@ func (b *binder) moved(op ArithOp, x Expr, interval Value) (Expr, error) {
 			continue
 		}
 		var err error
-		x, err = b.call(&Call{
-			Name: "timestampadd", Args: []Expr{
-				&Literal{Value: StringOf(step.unit)}, &Literal{Value: IntOf(schema.Long, step.n)}, x,
-			},
-		})
+		x, err = b.callBound("timestampadd", Lit(step.unit), Lit(IntOf(schema.Long, step.n)), x)
 		if err != nil {
 			return nil, err
 		}

@@ -49,6 +49,7 @@ type binder struct {
 	copies    copies         // of all conjuncts
 	depth     int            // depth of the current node
 	parameter *schema.Column // of the lambda whose body is being bound, or nil
+	operands  []Expr         // the bound operands of the enclosing [ByOperand] nodes
 	// conjuncts has the top-level conjuncts bound so far, before they are cast to boolean.
 	conjuncts []Expr
 }
@@ -72,6 +73,9 @@ func (b *binder) bindAll(list []Expr) ([]Expr, error) {
 }
 
 func (b *binder) bind(e Expr) (Expr, error) {
+	if slices.Contains(b.operands, e) { // binding twice can change an expression: a call loses its lambda
+		return e, b.repeat(e)
+	}
 	out, err := b.node(e)
 	if err != nil {
 		return nil, err
@@ -139,10 +143,7 @@ func (b *binder) node(e Expr) (Expr, error) {
 			return Lit(false), nil
 		}
 		// Padding maps NULL to NULL, and no other value to NULL.
-		if call, ok := x.(*Call); ok && call.Fn == padFunction {
-			x = call.Args[0]
-		}
-		return &IsNull{X: x}, err
+		return &IsNull{X: unpadded(x)}, err
 	case *Compare:
 		return b.compare(e)
 	case *In:
@@ -167,7 +168,7 @@ func (b *binder) node(e Expr) (Expr, error) {
 		if err := castAllowed(x.Type(), e.To); err != nil {
 			return nil, err
 		}
-		return b.castOrTry(x, e.To, e.Try), nil
+		return asString(b.castOrTry(x, e.To, e.Try)), nil
 	case *Case:
 		return b.caseWhen(e)
 	case *Call:

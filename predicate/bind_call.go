@@ -60,33 +60,42 @@ func (b *binder) call(e *Call) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	unknown := func(reason string, t schema.Type) Expr {
-		o := opaque(&Call{Name: e.Name, Args: args}, reason, t)
-		o.present = known && fn.Present
-		if known && fn.NullIn && !fn.Volatile {
-			o.Strict = strict(nil, args...)
-		}
-		return o
+	if unsupported != nil {
+		return opaqueCall(e.Name, args, unsupported.Reason, schema.Type{}), nil
 	}
-	switch {
-	case !known:
-		return unknown("the function "+e.Name+" is not known here", schema.Type{}), nil
-	case unsupported != nil:
-		return unknown(unsupported.Reason, schema.Type{}), nil
+	return b.callBound(e.Name, args...)
+}
+
+// opaqueCall replaces a call with bound arguments that this engine can't evaluate.
+func opaqueCall(name string, args []Expr, reason string, t schema.Type) Expr {
+	fn, known := Lookup(name)
+	o := opaque(&Call{Name: name, Args: args}, reason, t)
+	o.present = known && fn.Present
+	if known && fn.NullIn && !fn.Volatile {
+		o.Strict = strict(nil, args...)
+	}
+	return o
+}
+
+// callBound binds a call whose arguments are already bound, and casts them in place. It applies no Rewrite.
+func (b *binder) callBound(name string, args ...Expr) (_ Expr, err error) {
+	fn, known := Lookup(name)
+	if !known {
+		return opaqueCall(name, args, "the function "+name+" is not known here", schema.Type{}), nil
 	}
 	var result schema.Type
 	var params []schema.Type
 	if fn.Resolve != nil {
 		params, result, err = fn.Resolve(args)
-		if errors.As(err, &unsupported) {
-			return unknown(unsupported.Reason, result), nil
+		if unsupported, ok := errors.AsType[*UnsupportedError](err); ok {
+			return opaqueCall(name, args, unsupported.Reason, result), nil
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	if fn.Eval == nil {
-		return unknown(fn.Reason, result), nil
+		return opaqueCall(name, args, fn.Reason, result), nil
 	}
 	if fn.Name == "array_contains" && len(partsOf(args[0])) > 0 { // statistics can prove something about IN
 		list := slices.Clone(partsOf(args[0]))
@@ -98,7 +107,7 @@ func (b *binder) call(e *Call) (Expr, error) {
 	for i, t := range params {
 		args[i] = b.cast(args[i], t)
 	}
-	return &Call{Name: e.Name, Args: args, Fn: fn, Typ: result}, nil
+	return &Call{Name: name, Args: args, Fn: fn, Typ: result}, nil
 }
 
 // between binds BETWEEN as two comparisons. Unlike separate comparisons, it rejects a constant together with a column

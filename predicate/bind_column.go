@@ -16,10 +16,11 @@ func (b *binder) column(e *Column) (Expr, error) {
 	if len(e.Name) == 0 {
 		return nil, bindError("UNRESOLVED_COLUMN.WITHOUT_SUGGESTION", "a column has no name")
 	}
-	if p := b.parameter; p != nil && strings.EqualFold(e.Name[0], p.Path[0]) {
+	asWritten := e.Col == nil // a bound name is a path in the table, even if it begins like the alias or the parameter
+	if p := b.parameter; asWritten && p != nil && strings.EqualFold(e.Name[0], p.Path[0]) {
 		return b.field(&Column{Name: p.Path, Col: p}, e.Name[1:])
 	}
-	if b.env.Alias != "" && len(e.Name) > 1 && strings.EqualFold(e.Name[0], b.env.Alias) {
+	if asWritten && b.env.Alias != "" && len(e.Name) > 1 && strings.EqualFold(e.Name[0], b.env.Alias) {
 		// Otherwise a struct column may have the same name as the alias.
 		if _, err := b.table.Lookup(e.Name[1]); err == nil {
 			e = &Column{Name: e.Name[1:]}
@@ -195,6 +196,8 @@ func (b *binder) opaque(e *Opaque) (Expr, error) {
 	}
 	if e.make != nil {
 		if made := e.make(args[0]); made != nil {
+			b.operands = append(b.operands, args[0])
+			defer func() { b.operands = b.operands[:len(b.operands)-1] }()
 			return b.bind(made)
 		}
 	}
@@ -207,7 +210,7 @@ func (b *binder) opaque(e *Opaque) (Expr, error) {
 // member binds one field of x. A field of a struct column is a column.
 func (b *binder) member(x Expr, name string) (Expr, error) {
 	if c, ok := x.(*Column); ok && c.Type().Kind == schema.Struct && c.Col != b.parameter {
-		return b.column(&Column{Name: append(slices.Clone(c.Name), name)})
+		return b.column(&Column{Name: append(slices.Clone(c.Name), name), Col: c.Col})
 	}
 	return b.field(x, []string{name})
 }

@@ -2,6 +2,7 @@ package predicate
 
 import (
 	"errors"
+	"math"
 	"slices"
 )
 
@@ -169,7 +170,8 @@ func (b *binder) pushIntoCase(e Expr) Expr {
 			return e
 		}
 		out.Whens[i] = When{If: w.If, Then: value}
-		same = same && value.Value == other.Value
+		// 0.0 equals -0.0, but a cast to a string tells them apart.
+		same = same && value.Value == other.Value && math.Signbit(value.Value.F) == math.Signbit(other.Value.F)
 	}
 	if same {
 		return other

@@ -101,13 +101,8 @@ func makeMap(_ *Env, a []Value, t schema.Type) (Value, error) {
 // fieldNameOf returns the name of field i of struct(…): the name of the column, or a numbered name for other
 // expressions.
 func fieldNameOf(e Expr, i int) string {
-	switch e := e.(type) {
-	case *Column:
-		return e.Name[len(e.Name)-1]
-	case *Call:
-		if e.Fn == padFunction {
-			return fieldNameOf(e.Args[0], i)
-		}
+	if c, ok := unpadded(e).(*Column); ok {
+		return c.Name[len(c.Name)-1]
 	}
 	return fmt.Sprintf("col%d", i+1)
 }

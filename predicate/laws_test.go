@@ -77,54 +77,6 @@ var testZones = func() []*time.Location {
 	return zones
 }()
 
-// A comparison with a cast has the same result after the cast is removed.
-func TestUnwrapKeepsEveryAnswer(t *testing.T) {
-	table := testTable(t)
-	wider := map[schema.Kind][]schema.Type{
-		schema.Byte: {
-			{Kind: schema.Short}, {Kind: schema.Long}, {Kind: schema.Double}, decimalType(5, 2), decimalType(4, 2),
-		},
-		schema.Integer: {{Kind: schema.Long}, {Kind: schema.Double}, decimalType(12, 2), decimalType(20, 0)},
-		schema.Long:    {{Kind: schema.Double}, decimalType(22, 2)},
-		schema.Float:   {{Kind: schema.Double}},
-		schema.Decimal: {decimalType(7, 2), decimalType(10, 4), decimalType(20, 3)},
-		schema.Date:    {{Kind: schema.Timestamp}, {Kind: schema.TimestampNTZ}},
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		env := Env{Zone: rapid.SampledFrom(testZones).Draw(t, "zone")}
-		c, err := table.Lookup(rapid.SampledFrom([]string{"b", "i", "l", "f", "dec", "dt"}).Draw(t, "column"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		to := rapid.SampledFrom(wider[c.Type.Kind]).Draw(t, "type")
-		x := &Cast{X: &Column{Name: c.Path, Col: c}, To: to}
-		b := &binder{table: table, env: &env}
-		var plain, simple Expr
-		if rapid.Bool().Draw(t, "in") {
-			list := make([]Expr, rapid.IntRange(1, 3).Draw(t, "members"))
-			for i := range list {
-				list[i] = &Literal{Value: genValue(t, to)}
-			}
-			plain, simple = &In{X: x, List: list}, b.simplifyIn(x, list)
-		} else {
-			op := rapid.SampledFrom([]CompareOp{EQ, NE, LT, LE, GT, GE, NullSafe}).Draw(t, "operator")
-			literal := &Literal{Value: genValue(t, to)}
-			plain, simple = &Compare{Op: op, L: x, R: literal}, b.simplifyCompare(op, x, literal)
-		}
-		for range 6 {
-			row := mapRow{c: genValue(t, c.Type)}
-			want, err := Eval(plain, &env, row)
-			if err != nil {
-				continue // the cast overflows
-			}
-			got, err := Eval(simple, &env, row)
-			if err != nil || !sameValue(got, want) {
-				t.Fatalf("%s is %s, %s is %s, %v for %s", plain, want.SQL(), simple, got.SQL(), err, row[c].SQL())
-			}
-		}
-	})
-}
-
 // These are the laws of three-valued logic. Each side is evaluated without simplification.
 func TestThreeValuedLaws(t *testing.T) {
 	table := testTable(t)

@@ -63,10 +63,27 @@ func charLength(e Expr) int {
 	if !ok || call.Name != padName {
 		return 0
 	}
-	if c := call.Args[0].(*Column); len(c.Col.Path) == 1 {
+	if c, ok := call.Args[0].(*Column); ok && len(c.Col.Path) == 1 {
 		return c.Col.Field.Char
 	}
 	return 0
+}
+
+// asString makes a char column an ordinary string, as a written cast does: the value keeps its spaces, but comparisons
+// add none. A second padding call changes no value, and hides the column from charLength. Other expressions stay.
+func asString(e Expr) Expr {
+	if n := charLength(e); n > 0 {
+		return padCall(e, n)
+	}
+	return e
+}
+
+// unpadded returns e without the padding calls around it.
+func unpadded(e Expr) Expr {
+	if call, ok := e.(*Call); ok && call.Fn == padFunction {
+		return unpadded(call.Args[0])
+	}
+	return e
 }
 
 // stringLength returns the length of a string constant in characters. It returns -1 for other expressions.

@@ -414,6 +414,12 @@ func (b *binder) factor(args []Expr) (Expr, error) {
 			if len(common) == 0 {
 				continue
 			}
+			// An operand that may fail must not move ahead of another, which may be its guard.
+			commonMoves := !slices.Equal(common, left.Args[:len(common)])
+			rightMoves := j > i+1
+			if commonMoves && MayRaise(AnyOf(common...)) || rightMoves && MayRaise(AnyOf(restRight...)) {
+				continue
+			}
 			if len(restLeft) > 0 && len(restRight) > 0 {
 				both, err := b.sharpen(&And{Args: []Expr{AnyOf(restLeft...), AnyOf(restRight...)}})
 				if err != nil {
@@ -421,7 +427,7 @@ func (b *binder) factor(args []Expr) (Expr, error) {
 				}
 				common = append(common, both)
 			}
-			rest := slices.Concat(args[:i], args[i+1:j], args[j+1:], []Expr{disjunction(common)})
+			rest := slices.Concat(args[:i], []Expr{disjunction(common)}, args[i+1:j], args[j+1:])
 			return b.sharpen(conjunction(rest))
 		}
 	}
