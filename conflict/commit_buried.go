@@ -166,7 +166,7 @@ func (g *commitGroup) refuseCleanedUp(err error) bool {
 		// The log ends before the version that was read: the listing lags behind, or this is another table by now.
 		return false
 	}
-	err = errtext.Errorf("conflict: not committed: %w: %w", ErrCleanedUp, err)
+	err = errtext.Errorf("%w: %w", ErrCleanedUp, err)
 	if g.state != idle { // the group's own commit may be among the missing ones
 		g.failAll(err)
 		return true
@@ -174,7 +174,7 @@ func (g *commitGroup) refuseCleanedUp(err error) bool {
 	last := gap.Missing[len(gap.Missing)-1].Last
 	for _, m := range slices.Clone(g.members) {
 		if m.candidate.next <= last {
-			m.err = unlessTriedBefore(err, m.candidate.txn)
+			m.err = unlessTriedBefore(notCommitted(err), m.candidate.txn)
 			g.answer(m)
 		}
 	}

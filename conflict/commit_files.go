@@ -186,12 +186,13 @@ func (c *Committer) since(at instant) time.Duration {
 var errFilesAged = fmt.Errorf("a vacuum may have deleted files during a stall: %w", logstore.ErrNotWritten)
 
 // filesHaveAged reports whether the files have come into danger since they were judged. A process can be frozen in any
-// request. Confirmed files, and those of a repeated write, are safe for as long as a notice holds.
+// request. A repeated write can't drop its members, so only a long stall stops it.
 func (g *commitGroup) filesHaveAged() bool {
 	stalled := g.c.since(g.judged) >= notice.Valid
 	return slices.ContainsFunc(g.members, func(m *member) bool {
 		unconfirmed := g.state == idle && !m.confirmed && !m.existed.At.IsZero() // a collector knows no ages
-		return g.c.guardsFiles(m) && (stalled || unconfirmed && g.c.isOld(m))
+		noticeEnded := m.confirmed && time.Now().Round(0).Sub(m.existed.At) >= notice.Valid
+		return g.c.guardsFiles(m) && (stalled || noticeEnded || unconfirmed && g.c.isOld(m))
 	})
 }
 

@@ -60,3 +60,34 @@ func TestFilesAreJudgedAfterTheLastRequest(t *testing.T) {
 		})
 	}
 }
+
+// A process takes its own offers from memory, where no store has dated them.
+func TestOwnOffersAge(t *testing.T) {
+	for _, vacuumed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			clock := &thawedClock{Clock: retry.Machine}
+			options := sharingChanges()
+			options.ConfirmFiles = true
+			options.Clock = clock
+			options.Budget = 24 * time.Hour
+			o, q := offering(t, options)
+			want := ErrFilesGone
+			if !vacuumed {
+				want = nil
+				o.put("a", "rows")
+			}
+			txn := replacing(t, o.store, "a", 1)
+			txn.began = time.Now()
+			txn.WrittenSince = time.Now()
+			q.submit(t.Context(), "a", txn)
+			name, _ := o.awaitOffer()
+			clock.ahead.Store(int64(2 * time.Hour))
+			if err := o.store.Delete(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
+			if err := q.err("a"); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		})
+	}
+}

@@ -502,9 +502,13 @@ func (k *collector) addOwnOffers() (added bool) {
 	for _, o := range own {
 		if !k.settled[o.offerName] &&
 			!slices.ContainsFunc(k.pending, func(p *pendingOffer) bool { return p.offerName == o.offerName }) {
-			k.pending = append(k.pending, &pendingOffer{
+			p := &pendingOffer{
 				offerName: o.offerName, own: o, data: o.data, expires: k.c.o.Clock.Now().Add(offerLifetime),
-			})
+			}
+			if k.c.isStale(o) {
+				p.refusal = errVacuumed.Error()
+			}
+			k.pending = append(k.pending, p)
 			added = true
 		}
 	}

@@ -105,6 +105,10 @@ func (w *offerWaiter) runStep(ctx context.Context, step pacing.Step) error {
 
 // store writes the file of the offer. If that fails or takes long, the process collects the offer from memory.
 func (w *offerWaiter) store(ctx context.Context) error {
+	if w.c.isStale(w.offer) { // its file would look new to others, so this process refuses it
+		w.c.startCollector(maxSingles)
+		return nil
+	}
 	w.offer.stored.Store(true)
 	if !w.c.collectorAtWork() {
 		w.c.startCollector(maxSingles)

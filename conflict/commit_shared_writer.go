@@ -29,6 +29,12 @@ type ownOffer struct {
 	calls  []int       // for each of them: see [commitGroup.calls]
 	raced  bool        // the transaction has lost races, so other writers are at work
 	stored atomic.Bool // the store may have the file
+	made   instant     // its files were safe then
+}
+
+// isStale reports whether an offer has waited so long that its writer must judge its files again.
+func (c *Committer) isStale(o *ownOffer) bool {
+	return c.o.ConfirmFiles && c.since(o.made) >= offerLifetime
 }
 
 // sharesVersions reports whether the members' table has shared versions.
@@ -113,7 +119,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	if slices.ContainsFunc(g.members, unsure) || slices.ContainsFunc(g.members, g.c.inDanger) {
 		return nil
 	}
-	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: g.pacer.Count > 0}
+	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: g.pacer.Count > 0, made: g.c.now()}
 	g.offer = o // before callers are told what to resolve if they leave
 	err := g.fillOffer(ctx, o)
 	if err == nil && len(g.members) > 0 && g.c.watch != nil {

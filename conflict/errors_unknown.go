@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -23,7 +24,11 @@ func withoutAdvice(cause error) error {
 type maskedCause struct{ error }
 
 func (m *maskedCause) Is(target error) bool {
-	return !slices.Contains(retryable, target) && errors.Is(m.error, target)
+	if target == deltalog.ErrCorrupt && errors.Is(m.error, ErrCleanedUp) {
+		return false // without ErrCleanedUp beside it, the gap of a clean-up would look like damage
+	}
+	_, isConflict := target.(Kind)
+	return !isConflict && !slices.Contains(retryable, target) && errors.Is(m.error, target)
 }
 
 func (m *maskedCause) As(target any) bool {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -17,6 +18,8 @@ func TestUnknownOutcomeKeepsCausesAndHidesAdvice(t *testing.T) {
 		ErrRetriesExhausted:    &RetriesExhaustedError{Err: cause},
 		ErrConflict:            &Conflict{Kind: ConcurrentAppend, Cause: cause},
 		ErrCleanedUp:           errors.Join(ErrCleanedUp, cause),
+		MetadataChanged:        &Conflict{Kind: MetadataChanged, Cause: cause},
+		deltalog.ErrCorrupt:    errors.Join(ErrCleanedUp, deltalog.ErrCorrupt, cause),
 		ErrFilesGone:           errors.Join(cause, ErrFilesGone),
 		logstore.ErrNotWritten: &RetriesExhaustedError{Err: errors.Join(logstore.ErrNotWritten, cause)},
 	} {
