@@ -165,7 +165,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	var committed Committed
 	var err error
 	panicked := guard.Call(func() error {
-		committed, err = c.Table.AppendWith(host.Shared(ctx, c.Table.live.Life, len(callers)), o, rows...)
+		committed, err = c.Table.AppendWith(host.Shared(ctx, c.Table.live.Life), o, rows...)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit

@@ -81,7 +81,9 @@ type parquetFile struct {
 }
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
-// It reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
+// The names are relative to the table, so they begin with "_delta_log/".
+//
+// Open reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
 // The sidecars in which [Write] keeps tombstones are only opened by the calls that read them.
 //
 // Once Open has returned, canceling ctx doesn't affect the checkpoint. The caller closes the result.
@@ -99,7 +101,6 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 		c.Close() // err explains more than an error from Close
 		return nil, err
 	}
-	life.endWith(c)
 	return c, nil
 }
 

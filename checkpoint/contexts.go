@@ -2,9 +2,7 @@ package checkpoint
 
 import (
 	"context"
-	"runtime"
 	"sync/atomic"
-	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
@@ -17,8 +15,7 @@ import (
 // A lifetime is the context of a checkpoint's files.
 type lifetime struct {
 	context.Context
-	cancel  context.CancelCauseFunc
-	cleanup runtime.Cleanup
+	cancel context.CancelCauseFunc
 }
 
 // newLifetime returns a lifetime with the values of ctx. It ends with ctx only until detach is called, which reports
@@ -40,20 +37,9 @@ func newLifetime(ctx context.Context) (_ *lifetime, detach func() bool) {
 // Err tells a deadline from a cancellation, because package hedge abandons a request sooner after a deadline.
 func (l *lifetime) Err() error { return context.Cause(l.Context) }
 
-// endWith ends the lifetime when a checkpoint is dropped without Close. Its store may hold a connection until then.
-// A batch that can still read points to its checkpoint, so the lifetime never ends too early.
-func (l *lifetime) endWith(c *Checkpoint) {
-	// Only the clock of testing/synctest lacks a monotonic reading. A cleanup runs outside the test's bubble, and would
-	// crash the test by closing a channel in it.
-	if now := time.Now(); now != now.Round(0) {
-		l.cleanup = runtime.AddCleanup(c, func(cancel context.CancelCauseFunc) { cancel(nil) }, l.cancel)
-	}
-}
-
 // end ends the lifetime. l may be nil.
 func (l *lifetime) end() {
 	if l != nil {
-		l.cleanup.Stop()
 		l.cancel(nil)
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -118,32 +118,24 @@ func TestARetainedBatchOutlivesTheContextOfItsLoop(t *testing.T) {
 	}
 }
 
-// A contextStore keeps the context of the last file that it has opened.
-type contextStore struct {
-	logstore.Store
-	last atomic.Pointer[context.Context]
-}
-
-func (s *contextStore) Open(ctx context.Context, name string) (logstore.File, error) {
-	s.last.Store(&ctx)
-	return s.Store.Open(ctx, name)
-}
-
-func TestADroppedCheckpointEndsTheContextOfItsFiles(t *testing.T) {
+// A request's context often reaches what the request has opened.
+func TestADroppedCheckpointIsCollected(t *testing.T) {
+	type stateKey struct{}
 	_, _, near := written(t, memory.DefaultAllocator, nil, checkpoint.WriteOptions{})
-	names := topLevels(t, near)
-	drop := func(t *testing.T) context.Context {
-		store := &contextStore{Store: newRemoteStore(near)}
-		if _, err := checkpoint.Open(t.Context(), store, names, checkpoint.Options{}); err != nil {
+	drop := func() weak.Pointer[checkpoint.Checkpoint] {
+		state := new(*checkpoint.Checkpoint)
+		ctx := context.WithValue(t.Context(), stateKey{}, state)
+		c, err := checkpoint.Open(ctx, newRemoteStore(near), topLevels(t, near), checkpoint.Options{})
+		if err != nil {
 			t.Fatal(err)
 		}
-		return *store.last.Load()
+		*state = c
+		return weak.Make(c)
 	}
-	synctest.Test(t, func(t *testing.T) { drop(t) }) // a cleanup of this one would crash the process
-	ctx := drop(t)
-	for collections := 0; ctx.Err() == nil; collections++ {
+	dropped := drop()
+	for collections := 0; dropped.Value() != nil; collections++ {
 		if collections == 1000 {
-			t.Fatal("the context is still alive")
+			t.Fatal("the checkpoint is still alive")
 		}
 		runtime.GC()
 		time.Sleep(time.Millisecond)

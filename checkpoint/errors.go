@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -56,6 +57,6 @@ func corrupt(format string, args ...any) error {
 // in a worker's goroutine.
 func recovered(file string, err *error) {
 	if p := recover(); p != nil {
-		*err = &Error{File: file, RowGroup: -1, Err: corrupt("reading it panicked: %v", p)}
+		*err = &Error{File: file, RowGroup: -1, Err: corrupt("reading it panicked: %v\n\n%s", p, debug.Stack())}
 	}
 }

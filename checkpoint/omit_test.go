@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -126,8 +127,8 @@ func TestAPanicOfPruneIsAnError(t *testing.T) {
 			t.Fatalf("%d calls, %v", calls, err)
 		}
 		for call := range calls {
-			if _, err := scan(call + 1); err == nil {
-				t.Errorf("no error after a panic in call %d", call+1)
+			if _, err := scan(call + 1); err == nil || !strings.Contains(err.Error(), t.Name()) {
+				t.Errorf("no error with the stack after a panic in call %d: %v", call+1, err)
 			}
 		}
 	}

@@ -42,9 +42,6 @@ type Schedule struct {
 // After compacts if that is due, and neither another call nor another process is at it. Call it in the background with
 // each version that you commit, or less often. After an error, the table has the same rows,
 // and a later call tries again.
-//
-// If the committer has added only a few files, the first call usually does nothing, because the process may be about to
-// end. A service that commits rarely should call again after some seconds.
 func (s *Schedule) After(ctx context.Context, version int64) error {
 	if s.Index == nil || s.Committer == nil {
 		return errors.New("compaction: a Schedule needs an Index and a Committer")
@@ -53,18 +50,13 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 		return nil
 	}
 	defer s.running.Unlock()
-	state := logOps.State(s.Committer.Log())
 	if s.auto == nil {
 		versions := engine{index: s.Index, committer: s.Committer}
 		table := live.NewTable(versions, s.Committer.DataFiles(), s.Zone, s.report)
 		s.auto = compaction.NewAuto(table)
-		table.Vectors.Watch() // the first poll needs the costs so far
-		if compaction.Defers(version, state.Added.Load()) {
-			return nil
-		}
 	}
 	err := guard.Call(func() error { return s.auto.After(ctx, version) })
-	return state.Label.Named(err)
+	return logOps.State(s.Committer.Log()).Label.Named(err)
 }
 
 func (s *Schedule) report(err error) {

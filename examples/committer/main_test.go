@@ -44,16 +44,6 @@ func start(t *testing.T, store logstore.Store, n int64) (*service, *tally) {
 	return s, sent
 }
 
-// settle waits for the work in the background. It stops the timer first, which must not add to a waiting WaitGroup.
-func (m *maintainer) settle() {
-	m.mu.Lock()
-	if m.startedUp != nil {
-		m.startedUp.Stop()
-	}
-	m.mu.Unlock()
-	m.background.Wait()
-}
-
 func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -224,7 +214,7 @@ func TestExpiredFilesAreDeleted(t *testing.T) {
 			for range versionsADay {
 				check(t, sent.send(t.Context(), s, visits{3: 1}))
 			}
-			s.maintainer.settle()
+			s.maintainer.background.Wait()
 		}
 		workForADay()
 		checkLog(t, s.files.Table)
@@ -265,7 +255,7 @@ func TestFilesAreCompactedWithoutBeingReadBack(t *testing.T) {
 		s, sent := start(t, store, loadedIDs)
 		_, requests := store.Trips(func() {
 			check(t, sent.visit(t.Context(), s, merges, visitedIDs))
-			s.maintainer.settle()
+			s.maintainer.background.Wait()
 		})
 		reads := slices.DeleteFunc(requests, func(r storetest.Request) bool {
 			return strings.HasPrefix(r.Name, deltalog.Dir) ||
@@ -324,7 +314,7 @@ func TestFewLargeMergesAreCompacted(t *testing.T) {
 			}
 			check(t, sent.send(t.Context(), s, scattered))
 		}
-		s.maintainer.settle()
+		s.maintainer.background.Wait()
 		if files := len(liveFiles(t, s)); files > merges*filesPerCompaction/2 {
 			t.Errorf("%d files are left", files)
 		}
@@ -350,7 +340,7 @@ func TestTheFilesOfOtherReplicasAreCompacted(t *testing.T) {
 			check(t, sent.send(t.Context(), other, scattered))
 			written := conflict.Attempted{Version: other.committer.Head().Version, Members: filesPerCompaction}
 			collector.maintainer.Observe(t.Context(), written)
-			collector.maintainer.settle()
+			collector.maintainer.background.Wait()
 		}
 		if files := len(liveFiles(t, collector)); files > versions*filesPerCompaction/2 {
 			t.Errorf("%d files are left", files)

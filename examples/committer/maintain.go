@@ -19,9 +19,6 @@ import (
 const (
 	// filesPerCompaction keeps a quiet service from spending a compaction's 20 requests on a few files.
 	filesPerCompaction = 128
-	// startUp is how long after its first commit a process looks for small files again. A schedule may skip its first
-	// call, so that a process with one commit doesn't load all files.
-	startUp = 10 * time.Second
 	// gracePeriod is how long close lets maintenance go on. Kubernetes kills a process after 30 seconds.
 	gracePeriod = 15 * time.Second
 	// cleanRetry is the pause after a clean-up of the log has failed.
@@ -42,7 +39,6 @@ type maintainer struct {
 	life       context.Context // nil before start and after close
 	cancel     context.CancelFunc
 	background sync.WaitGroup
-	startedUp  *time.Timer // nil before the first commit
 
 	filesToGo atomic.Int64 // until the next compaction
 	cleanAt   atomic.Int64 // when the next CleanLog is due, in Unix seconds
@@ -52,6 +48,8 @@ type maintainer struct {
 func (m *maintainer) start(committer *conflict.GroupCommitter) {
 	m.log, m.index = committer.Log(), committer.Index()
 	m.compactions = compaction.Schedule{Index: m.index, Committer: committer}
+	// The first compaction loads all files. Counting on from the version spares most short-lived processes that cost.
+	m.filesToGo.Store(filesPerCompaction - m.index.Head().Version%filesPerCompaction)
 	m.life, m.cancel = context.WithCancel(context.Background())
 }
 
@@ -59,9 +57,6 @@ func (m *maintainer) start(committer *conflict.GroupCommitter) {
 func (m *maintainer) close() {
 	m.mu.Lock()
 	m.life = nil // the committer may still write the transactions of other replicas
-	if m.startedUp != nil {
-		m.startedUp.Stop()
-	}
 	m.mu.Unlock()
 	defer m.cancel()
 	timeout := time.AfterFunc(gracePeriod, m.cancel)
@@ -97,18 +92,7 @@ func (m *maintainer) after(table string, version int64) {
 		m.filesToGo.Store(filesPerCompaction)
 		m.background.Go(func() { report(ctx, m.compactions.After(ctx, version)) })
 	}
-	if m.startedUp == nil {
-		m.startedUp = time.AfterFunc(startUp, func() { m.compactAgain(ctx) })
-	}
 	m.background.Go(func() { report(ctx, m.maintainLog(ctx, m.index.Head().Metadata, version)) })
-}
-
-func (m *maintainer) compactAgain(ctx context.Context) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.life != nil {
-		m.background.Go(func() { report(ctx, m.compactions.After(ctx, m.index.Head().Version)) })
-	}
 }
 
 func report(ctx context.Context, err error) {

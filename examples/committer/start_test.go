@@ -3,7 +3,6 @@ package main
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -36,9 +35,8 @@ func TestStartReadsEachCommitOnce(t *testing.T) {
 	})
 }
 
-// Most processes skip their first look at the files, but all that stay catch up on it.
-func TestAQuietServiceCompactsAfterItsStart(t *testing.T) {
-	deferred := 0
+// A process decides by itself when to compact. The schedule heeds even its first call.
+func TestAShortJobCompactsOnlyIfItAsks(t *testing.T) {
 	for left := int64(16); left < 20; left++ {
 		synctest.Test(t, func(t *testing.T) {
 			store := remoteStore()
@@ -51,19 +49,12 @@ func TestAQuietServiceCompactsAfterItsStart(t *testing.T) {
 			check(t, err)
 			defer s.close()
 			check(t, sent.send(t.Context(), s, visits{100: 1}))
-			isCompacted := func() bool { return int64(len(liveFiles(t, s))) < left }
-
-			time.Sleep(startUp / 2)
-			if !isCompacted() {
-				deferred++
-			}
-			time.Sleep(startUp)
-			if !isCompacted() {
-				t.Errorf("%d small files stay", left)
+			s.maintainer.background.Wait()
+			before := int64(len(liveFiles(t, s)))
+			check(t, s.maintainer.compactions.After(t.Context(), s.committer.Head().Version))
+			if after := int64(len(liveFiles(t, s))); before < left || after >= left {
+				t.Errorf("the table has %d files after the commit, and %d after the call", before, after)
 			}
 		})
-	}
-	if deferred < 2 {
-		t.Errorf("only %d of 4 processes have put off their first compaction", deferred)
 	}
 }

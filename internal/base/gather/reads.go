@@ -18,7 +18,7 @@ import (
 type Reads[Request, Result any] struct {
 	// Read serves the requests of some calls. Its context has the values of the first call's context.
 	Read func(context.Context, []Request) (Result, error)
-	// Opened replaces these values if several calls have joined: see [host.Shared]. It may be nil.
+	// Opened supplies the values that this context lacks: see [host.Shared]. It may be nil.
 	Opened context.Context
 	// Heavy is for reads that take much memory and processor time. They call [Progress], and overlap only if one has
 	// stalled. One that has served several callers is followed by a pause as long as its work, in which other work has
@@ -142,7 +142,7 @@ func (s *Reads[Request, Result]) run(ctx context.Context, r, before *read[Reques
 	for i, c := range r.calls {
 		requests[i] = c.request
 	}
-	ctx = host.Shared(ctx, s.Opened, r.joined)
+	ctx = host.Shared(ctx, s.Opened)
 	r.result, r.err = s.Read(context.WithValue(ctx, progressKey{}, r.progress), requests)
 }
 

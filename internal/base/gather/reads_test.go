@@ -101,7 +101,7 @@ func TestHangingReadDelaysLaterCallsOnlyBriefly(t *testing.T) {
 	})
 }
 
-func TestSharedReadHasNoCallersValues(t *testing.T) {
+func TestSharedReadHasTheValuesOfItsFirstCaller(t *testing.T) {
 	type key struct{}
 	synctest.Test(t, func(t *testing.T) {
 		const opener = 0
@@ -115,7 +115,8 @@ func TestSharedReadHasNoCallersValues(t *testing.T) {
 		for _, wait := range []func() answer{start(of(1), reads, 1), start(of(2), reads, 2), start(of(3), reads, 3)} {
 			wait()
 		}
-		if !reflect.DeepEqual(seen, []any{1, opener}) {
+		start(t.Context(), reads, 4)()
+		if !reflect.DeepEqual(seen, []any{1, 2, opener}) {
 			t.Errorf("the reads have the values of %v", seen)
 		}
 	})

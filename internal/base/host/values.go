@@ -85,11 +85,20 @@ func ForEvent(ctx context.Context) context.Context {
 	return WithValuesOf(ctx, caller)
 }
 
-// Shared returns the context for the work of some calls, given one with the values of the first. If there are several,
-// only the events keep these values, and the requests get those of opened.
-func Shared(ctx, opened context.Context, calls int) context.Context {
-	if calls == 1 {
-		return ctx
+// Shared returns the context for work that calls wait for, given one with the values of the first. The program's values
+// in opened, which may be nil, fill in what is missing. They come second, because a token in them may have expired.
+func Shared(ctx, opened context.Context) context.Context {
+	return &shared{ctx, WithValuesOf(ctx, opened)}
+}
+
+type shared struct {
+	context.Context
+	fallback context.Context
+}
+
+func (s *shared) Value(key any) any {
+	if value := s.Context.Value(key); value != nil {
+		return value
 	}
-	return OnBehalfOf(WithValuesOf(ctx, opened), ctx)
+	return s.fallback.Value(key)
 }

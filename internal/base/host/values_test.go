@@ -28,13 +28,12 @@ func TestWhoseValues(t *testing.T) {
 		label               string
 	}{
 		{"detached", Detach(OnBehalfOf(open, call)), "open", "open", nil, "open"},
-		{"one call", Shared(call, open, 1), "call", "call", "call", "call"},
-		{"two calls", Shared(call, open, 2), "open", "call", "call", "call"},
-		{"nothing was opened", Shared(call, nil, 2), "call", "call", "call", "call"},
-		{"opened without values", Shared(call, t.Context(), 2), nil, "call", "call", "call"},
-		{"check for two calls", OnBehalfOf(work, Shared(call, open, 2)), "work", "call", "work", "work"},
-		{"caller without values", OnBehalfOf(Shared(call, open, 2), t.Context()), "open", nil, "call", "call"},
-		{"no other caller", OnBehalfOf(Shared(call, open, 2), nil), "open", "call", "call", "call"},
+		{"shared work", Shared(call, open), "call", "call", "call", "call"},
+		{"nothing was opened", Shared(call, nil), "call", "call", "call", "call"},
+		{"first call without values", Shared(t.Context(), open), "open", "open", nil, ""},
+		{"check for two calls", OnBehalfOf(work, Shared(call, open)), "work", "call", "work", "work"},
+		{"caller without values", OnBehalfOf(Shared(call, open), t.Context()), "call", nil, "call", "call"},
+		{"no other caller", OnBehalfOf(OnBehalfOf(work, call), nil), "work", "call", "work", "work"},
 		{"read with a context", OrValuesOf(call, open), "call", "call", "call", "call"},
 		{"read without one", OrValuesOf(NoCaller, open), "open", "open", nil, ""},
 	} {

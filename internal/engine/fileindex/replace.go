@@ -102,7 +102,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 	if old == nil { // otherwise the head's listing may be the one that has become wrong
 		head = x.o.Head()
 	}
-	reading, cancel := context.WithCancel(host.Detach(x.life)) // later callers read these files, too
+	reading, cancel := context.WithCancel(host.Detach(host.Shared(ctx, x.life))) // later callers read these files, too
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	parts, err := tailOps.PartsAfterHead(x.log, reading, head)

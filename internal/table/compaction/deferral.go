@@ -9,14 +9,14 @@ import (
 // maxDeferral is how long a table may stay open without its first poll. Other engines may have left many small files.
 const maxDeferral = time.Minute
 
-// Defers reports whether a process puts off the first poll of its [Auto], given its first version and the number of
+// defers reports whether a process puts off the first poll of its [Auto], given its first version and the number of
 // files that it has added. That poll loads all files, and a process may live for one commit. So a new process polls
 // with the chance 1 in pollEvery for each file. Many such processes then poll as often as one that stays.
-func Defers(first, added int64) bool {
+func defers(first, added int64) bool {
 	return added > 0 && added <= lotOf(first) // a process that has added nothing only maintains the table
 }
 
-// A Deferral applies [Defers] to an open table, for a limited time. It is safe for concurrent use.
+// A Deferral applies [defers] to an open table, for a limited time. It is safe for concurrent use.
 type Deferral struct {
 	// Expired starts the poll of a process that has stayed, but has written little. It must not block.
 	Expired func()
@@ -34,7 +34,7 @@ func (d *Deferral) Ended(version, added int64) bool {
 	if d.first == nil {
 		d.first = new(version)
 	}
-	d.ended = d.ended || !Defers(*d.first, added) || version >= *d.first+pollEvery
+	d.ended = d.ended || !defers(*d.first, added) || version >= *d.first+pollEvery
 	if !d.ended && d.timer == nil {
 		d.timer = time.AfterFunc(maxDeferral, d.expire)
 	}

@@ -68,7 +68,7 @@ func (c *Call) fits(other *Call) bool {
 
 // A Queue has the lookups of an open table. The zero value is ready, and is safe for concurrent use.
 type Queue struct {
-	Opened context.Context // has the values for the requests that calls share; may be nil
+	Opened context.Context // supplies the values that a group's first call lacks; may be nil
 
 	underWay atomic.Int64
 
@@ -150,7 +150,7 @@ func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 	freeLane := sync.OnceFunc(func() { <-q.lanes })
 	overdue := time.AfterFunc(laneTime, freeLane)
 	go func() {
-		g.err = guard.Call(func() error { return g.run(host.Shared(ctx, q.Opened, len(calls))) })
+		g.err = guard.Call(func() error { return g.run(host.Shared(ctx, q.Opened)) })
 		cancel()
 		overdue.Stop()
 		freeLane()

@@ -241,8 +241,48 @@ func TestCallersThatShareWorkKeepTheirValues(t *testing.T) {
 				t.Errorf("caller %d has lost %d times, and has %d events", caller, lost, conflicts[caller])
 			}
 		}
-		if len(conflicts) == 0 || writers["alone"] == 0 || writers["open"] == 0 {
+		if len(conflicts) == 0 || writers["alone"] == 0 || writers["open"] > 0 {
 			t.Errorf("conflicts by tenant: %v; data files: %v", conflicts, writers)
 		}
+	})
+}
+
+// Each call brings a token, and that of Open has expired.
+func TestReadsNeedNoValueOfOpen(t *testing.T) {
+	inBubble(t, Case{}, func(ctx context.Context) error {
+		mem := new(storetest.Mem)
+		d := deltaskip.Definition{Properties: map[string]string{"delta.checkpointInterval": "1"}}
+		writer, err := deltaskip.CreateFor[Row](ctx, mem, d, deltaskip.Options{})
+		if err != nil {
+			return err
+		}
+		_, err = writer.Append(ctx, batch(rows(0, 2)...))
+		writer.Close()
+		if err != nil {
+			return err
+		}
+		var expired atomic.Bool
+		store := newHostStore(mem, func(ctx context.Context, _ storetest.Call, do func() error) error {
+			if expired.Load() && ctx.Value(tenantKey{}) != "call" {
+				return logstore.ErrDenied
+			}
+			return do()
+		})
+		table, err := deltaskip.Open(withTenant(ctx, "open"), store, quiet)
+		if err != nil {
+			return err
+		}
+		defer table.Close()
+		expired.Store(true)
+		var calls sync.WaitGroup
+		for range 8 {
+			calls.Go(func() {
+				if n, err := table.Count(withTenant(ctx, "call"), deltaskip.Where("id = 2")); n != 1 || err != nil {
+					t.Errorf("%d rows: %v", n, err)
+				}
+			})
+		}
+		calls.Wait()
+		return nil
 	})
 }
