@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -31,8 +32,7 @@ func (s *study) advance(ctx context.Context) error {
 		return fmt.Errorf("-run %s matches no test", s.named)
 	}
 	untraced := slices.DeleteFunc(slices.Clone(tests), func(t *test) bool { return t.Baseline.Outcome != "" })
-	log.Printf("running %d tests without mutants", len(untraced))
-	if err := s.forEach(ctx, untraced, s.trace); err != nil {
+	if err := s.traceAll(ctx, untraced); err != nil {
 		return err
 	}
 	tests = slices.DeleteFunc(tests, func(t *test) bool {
@@ -51,6 +51,23 @@ func (s *study) forEach(ctx context.Context, tests []*test, f func(context.Conte
 		g.Go(func() error { return f(ctx, t) })
 	}
 	return g.Wait()
+}
+
+// traceAll traces some tests. That can take minutes, so it reports each tenth of them.
+func (s *study) traceAll(ctx context.Context, tests []*test) error {
+	const reports = 10
+	log.Printf("running %d tests without mutants", len(tests))
+	step := (len(tests) + reports - 1) / reports
+	var finished atomic.Int64
+	return s.forEach(ctx, tests, func(ctx context.Context, t *test) error {
+		if err := s.trace(ctx, t); err != nil {
+			return err
+		}
+		if n := int(finished.Add(1)); n%step == 0 {
+			log.Printf("%d of %d tests have run without mutants", n, len(tests))
+		}
+		return nil
+	})
 }
 
 // trace runs a test without mutants, to learn its cost and the mutants that can affect it. If the test fails, its other

@@ -50,10 +50,10 @@ var (
 
 // shuffled returns all mutants of a scope, numbered in a random order. A mutant's lot depends only on its package,
 // function and text. So a seed draws nearly the same mutants after the code has changed.
-func shuffled(s scope, seed string) ([]*mutant, error) {
+func shuffled(s scope, o options) ([]*mutant, error) {
 	var all []*mutant
 	for _, file := range slices.Sorted(maps.Keys(s)) {
-		found, err := mutantsOf(file)
+		found, err := mutantsOf(file, o.errors)
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +65,7 @@ func shuffled(s scope, seed string) ([]*mutant, error) {
 	}
 	seen := map[string]int{}
 	for _, m := range all {
-		key := fmt.Sprintln(seed, filepath.Dir(m.File), m.Function, m.Change.Switch, m.Text)
+		key := fmt.Sprintln(o.seed, filepath.Dir(m.File), m.Function, m.Change.Switch, m.Text)
 		seen[key]++
 		m.lot = sha256.Sum256(fmt.Append(nil, key, seen[key]))
 	}
@@ -78,8 +78,13 @@ func shuffled(s scope, seed string) ([]*mutant, error) {
 
 var errorCheck = regexp.MustCompile(`(\berr|Err)\w*(\(\))? [!=]= nil`)
 
-func mutantsOf(file string) ([]*mutant, error) {
+// mutantsOf returns the mutants of a file's checks for errors, or those of its other conditions.
+func mutantsOf(file string, ofErrors bool) ([]*mutant, error) {
 	f := finder{positions: token.NewFileSet()}
+	visit := f.visit
+	if ofErrors {
+		visit = f.visitEquality
+	}
 	parsed, err := parser.ParseFile(f.positions, file, nil, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
@@ -87,10 +92,10 @@ func mutantsOf(file string) ([]*mutant, error) {
 	for _, decl := range parsed.Decls {
 		if function, ok := decl.(*ast.FuncDecl); ok {
 			f.function = function.Name.Name
-			ast.Inspect(function, f.visit)
+			ast.Inspect(function, visit)
 		}
 	}
-	return slices.DeleteFunc(f.found, func(m *mutant) bool { return errorCheck.MatchString(m.Text) }), nil
+	return slices.DeleteFunc(f.found, func(m *mutant) bool { return errorCheck.MatchString(m.Text) != ofErrors }), nil
 }
 
 // A finder collects the possible mutants of a file.
@@ -116,6 +121,20 @@ func (f *finder) visit(node ast.Node) bool {
 	case *ast.BinaryExpr:
 		f.addBoundary(node)
 		f.addOperands(node)
+	}
+	return true
+}
+
+// visitEquality makes the operands of a comparison count as equal, so an error looks like nil. The opposite change
+// would only fail healthy calls, which any test notices.
+func (f *finder) visitEquality(node ast.Node) bool {
+	if e, ok := node.(*ast.BinaryExpr); ok {
+		switch e.Op {
+		case token.EQL:
+			f.add(e, toTrue)
+		case token.NEQ:
+			f.add(e, toFalse)
+		}
 	}
 	return true
 }

@@ -6,9 +6,11 @@
 //	mutants                               the lines that differ from HEAD, or from -base
 //	mutants -count 300 -seed 2 deciding   a random draw from the files of deciding.txt
 //	mutants deltalog 'conflict/rebase*'   packages and files
+//	mutants -errors maintenance           the checks for errors in a package
 //
 // A mutant changes one condition: it negates it, makes it false, ignores an operand of && or ||, or moves the boundary
 // of a comparison. It leaves alone checks for errors, arithmetic, assembly, and code outside declared functions.
+// With -errors, each mutant ignores an error instead: err != nil becomes false, or err == nil becomes true.
 //
 //  1. An overlay turns the mutants into switches, so each test program is built once.
 //  2. Each test runs without mutants, with the cases that go test ./... gives it. The switches record which mutants
@@ -49,6 +51,7 @@ type options struct {
 	base    string
 	seed    string
 	count   int
+	errors  bool
 
 	// These apply to one run.
 	packages string
@@ -78,6 +81,7 @@ func parseFlags(args []string) (o options, _ error) {
 	flags.StringVar(&o.base, "base", "HEAD", "without arguments, mutate the lines that differ from this `commit`")
 	flags.StringVar(&o.seed, "seed", "1", "random seed")
 	flags.IntVar(&o.count, "count", 0, "number of mutants to draw (default: all)")
+	flags.BoolVar(&o.errors, "errors", false, "mutate the checks for errors, instead of the other conditions")
 	flags.StringVar(&o.packages, "tests", "", "`packages` whose tests run (default: those with mutants)")
 	flags.Func("run", "run only the tests whose package:name matches a `regexp`, even if they have run before",
 		func(pattern string) (err error) {

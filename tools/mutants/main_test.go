@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,8 @@ func Sign(x int, err error) int {
 	}
 	return 1
 }
+
+func Succeeded(err error) bool { return err == nil }
 `
 
 // newCheckout enters a repository with package rules. It returns a folder for a study.
@@ -85,7 +88,13 @@ func TestStudyFollowsTheTests(t *testing.T) {
 		"x == 0; false; not reached",
 		"x == 0; negated; not reached",
 	}
+	var progress strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&progress)
 	checkSurvivors(t, args, survivors...)
+	if !strings.Contains(progress.String(), "2 of 3 tests have run") {
+		t.Errorf("the log shows no progress:\n%s", &progress)
+	}
 
 	writeTest(t, "Rest", "Within(3, 1, 3) && !Within(4, 1, 3) && Sign(0, nil) == 0")
 	checkSurvivors(t, args)
@@ -99,6 +108,7 @@ func TestStudyFollowsTheTests(t *testing.T) {
 	checkRefusal(t, work, "-only 4,5", "names no mutant")
 	checkRefusal(t, work, "-run Typo", "matches no test")
 	checkRefusal(t, work, "-count 1 rules", "has the draw")
+	checkRefusal(t, work, "-errors", "has the draw")
 	check(t, writeFile("rules/rules.go", []byte(rules+"\n")))
 	checkRefusal(t, work, "rules", "has changed")
 }
@@ -124,6 +134,11 @@ func TestOnlyChangedLinesAreMutatedByDefault(t *testing.T) {
 	checkSurvivors(t, args, "n < 3; <=; not reached", "n >= 1; >; not reached")
 }
 
+func TestChecksForErrorsAreMutatedOnRequest(t *testing.T) {
+	args := []string{"-work", newCheckout(t), "-errors", "rules"}
+	checkSurvivors(t, args, "err != nil; false; not reached", "err == nil; true; not reached")
+}
+
 func TestBadArgumentsAreRefused(t *testing.T) {
 	work := newCheckout(t)
 	t.Setenv("LC_ALL", "C") // for the message of Git
@@ -143,7 +158,7 @@ func TestSeedsDrawFromTheDecidingCode(t *testing.T) {
 		t.Errorf("the scope has %v", chosen)
 	}
 	first := func(seed string) mutant {
-		all, err := shuffled(chosen, seed)
+		all, err := shuffled(chosen, options{seed: seed})
 		check(t, err)
 		return *all[0]
 	}

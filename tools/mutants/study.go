@@ -47,7 +47,7 @@ func openStudy(o options) (*study, error) {
 	if err := json.Unmarshal(saved, s); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.path("study.json"), err)
 	}
-	if (len(o.targets) > 0 || o.count > 0) && s.Draw != o.drawArguments() {
+	if (len(o.targets) > 0 || o.count > 0 || o.errors) && s.Draw != o.drawArguments() {
 		return nil, fmt.Errorf("%s has the draw %q: use another -work", s.work, s.Draw)
 	}
 	for file, before := range s.Hashes {
@@ -59,7 +59,7 @@ func openStudy(o options) (*study, error) {
 }
 
 func (o options) drawArguments() string {
-	return fmt.Sprintf("-seed %s -count %d %s", o.seed, o.count, strings.Join(o.targets, " "))
+	return fmt.Sprintf("-seed %s -count %d -errors=%t %s", o.seed, o.count, o.errors, strings.Join(o.targets, " "))
 }
 
 func (s *study) chooseFolder() (err error) {
@@ -93,7 +93,7 @@ func (s *study) draw() error {
 	if err != nil {
 		return err
 	}
-	s.Mutants, err = shuffled(chosen, s.seed)
+	s.Mutants, err = shuffled(chosen, s.options)
 	if err != nil || len(s.Mutants) == 0 {
 		return err
 	}
