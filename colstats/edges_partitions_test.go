@@ -8,16 +8,22 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/extensions"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
 // otherLeaves are types that parsed partition values may have instead of their column's.
-var otherLeaves = map[string]arrow.DataType{
-	"byte":         arrow.PrimitiveTypes.Int32,
-	"string":       arrow.BinaryTypes.LargeString,
-	"decimal(5,2)": &arrow.Decimal64Type{Precision: 5, Scale: 2},
+var otherLeaves = map[string][]arrow.DataType{
+	"byte":   {arrow.PrimitiveTypes.Int32},
+	"string": {arrow.BinaryTypes.LargeString},
+	"decimal(5,2)": {
+		&arrow.Decimal32Type{Precision: 5, Scale: 2},
+		&arrow.Decimal64Type{Precision: 5, Scale: 2},
+		&arrow.Decimal256Type{Precision: 5, Scale: 2},
+	},
 }
 
 // forEachPartitionType runs a check for a partition column of each type.
@@ -27,7 +33,7 @@ func forEachPartitionType(t *testing.T, check func(*testing.T, edgeCase)) {
 		column := layout.Demands[0].Column
 		c := edgeCase{exactWriter(column.Type), layout, edgeValues(column.Type)}
 		t.Run(typ, func(t *testing.T) { check(t, c) })
-		if other, ok := otherLeaves[typ]; ok {
+		for _, other := range otherLeaves[typ] {
 			c.leaf = other
 			t.Run(typ+" as "+other.String(), func(t *testing.T) { check(t, c) })
 		}
@@ -167,4 +173,50 @@ func TestRowGroupsOfPartitionsProveOnlyWhatIsTrue(t *testing.T) {
 			t.Errorf("%d row groups have bounds", bounded)
 		}
 	})
+}
+
+// foreignLeaves returns leaves of one row whose types have no meaning for any column, also inside dictionaries.
+func foreignLeaves() (leaves []arrow.Array) {
+	long := arrow.PrimitiveTypes.Int64
+	fields := []arrow.Field{{Name: "a", Type: long}}
+	seven := leafOf(long, wholeNumbers(7))
+	plain := []arrow.Array{
+		inDictionary(inDictionary(seven)),
+		array.NewRunEndEncodedArray(leafOf(long, wholeNumbers(1)), seven, 1, 0),
+	}
+	for _, typ := range []arrow.DataType{
+		arrow.Null, arrow.FixedWidthTypes.Float16, arrow.FixedWidthTypes.Time32s, arrow.FixedWidthTypes.Duration_s,
+		arrow.FixedWidthTypes.DayTimeInterval, arrow.FixedWidthTypes.MonthDayNanoInterval,
+		arrow.BinaryTypes.BinaryView, &arrow.FixedSizeBinaryType{ByteWidth: 3}, extensions.NewUUIDType(),
+		arrow.ListOf(long), arrow.FixedSizeListOf(1, long), arrow.MapOf(long, long), arrow.StructOf(fields...),
+		arrow.SparseUnionOf(fields, []arrow.UnionTypeCode{0}), arrow.DenseUnionOf(fields, []arrow.UnionTypeCode{0}),
+	} {
+		b := array.NewBuilder(memory.DefaultAllocator, typ)
+		b.AppendEmptyValue()
+		plain = append(plain, b.NewArray())
+	}
+	for _, leaf := range plain {
+		leaves = append(leaves, leaf, inDictionary(leaf))
+	}
+	return leaves
+}
+
+func TestLeavesOfForeignTypesProveNothing(t *testing.T) {
+	o := Options{Allocator: arrowtest.Allocator(t)}
+	leaves := foreignLeaves()
+	for _, typ := range slices.Concat(edgeTypes, []string{"binary", "char(2)"}) {
+		for _, layout := range []*Layout{edgeLayout(t, typ), edgeLayout(t, typ, "c")} {
+			for _, leaf := range leaves {
+				d := RawDemand{Value: leaf, Min: leaf, Max: leaf, NullCount: leaf}
+				b, err := NewBatch(layout, &Raw{Len: 1, NumRecords: leaf, Demands: []RawDemand{d}}, o)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if f := b.Facts(0); IsSet(f.Bounded, 0) || IsSet(f.AllNull, 0) || IsSet(f.NoNull, 0) {
+					t.Errorf("%s as %s: proves %s", typ, leaf.DataType(), describe(f, 0))
+				}
+				b.Release()
+			}
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
+	"github.com/apache/arrow-go/v18/arrow/decimal256"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
@@ -67,7 +68,13 @@ func gatherBits[I uint16 | int32](b []uint64, rows []I) []uint64 {
 	return gathered
 }
 
-// gatherValues copies the given rows of an array, without its nulls. It returns nil for a type that bounds never have.
+// canGather reports whether gatherValues takes a type. It takes those of all bounds.
+func canGather(t arrow.DataType) bool {
+	id := t.ID()
+	return id == arrow.STRING || id == arrow.BINARY || arrow.IsPrimitive(id) || arrow.IsDecimal(id)
+}
+
+// gatherValues copies the given rows of an array, without its nulls. Its type must pass canGather.
 func gatherValues[I uint16 | int32](mem memory.Allocator, a arrow.Array, rows []I) arrow.Array {
 	t := a.DataType()
 	switch {
@@ -75,12 +82,6 @@ func gatherValues[I uint16 | int32](mem memory.Allocator, a arrow.Array, rows []
 		return booleanArray(mem, gatherBits(trueRows(a), rows), len(rows))
 	case t.ID() == arrow.STRING || t.ID() == arrow.BINARY:
 		return gatherTexts(mem, a, rows)
-	case t.ID() == arrow.DECIMAL128:
-		return gatherFixed[decimal128.Num](mem, a, rows)
-	case t.ID() == arrow.DECIMAL64:
-		return gatherFixed[int64](mem, a, rows)
-	case !arrow.IsPrimitive(t.ID()):
-		return nil
 	}
 	switch t.(arrow.FixedWidthDataType).Bytes() {
 	case 1:
@@ -91,8 +92,10 @@ func gatherValues[I uint16 | int32](mem memory.Allocator, a arrow.Array, rows []
 		return gatherFixed[int32](mem, a, rows)
 	case 8:
 		return gatherFixed[int64](mem, a, rows)
+	case 16:
+		return gatherFixed[decimal128.Num](mem, a, rows)
 	}
-	return nil
+	return gatherFixed[decimal256.Num](mem, a, rows)
 }
 
 func gatherFixed[T arrow.FixedWidthType, I uint16 | int32](mem memory.Allocator, a arrow.Array, rows []I) arrow.Array {

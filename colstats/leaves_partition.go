@@ -45,10 +45,9 @@ func (r *reader) partitionLeaves(c *columnBuilder, raw *Raw, d *RawDemand, o Opt
 	return facts
 }
 
-// hasPlainValues reports whether the values of a dictionary have no nulls, and aren't texts in an unusual layout.
+// hasPlainValues reports whether the values of a dictionary have no nulls, and a type that addTyped can copy.
 func hasPlainValues(d *array.Dictionary) bool {
-	t := d.Dictionary().DataType()
-	return d.Dictionary().NullN() == 0 && (!isText(t) || t.ID() == arrow.STRING || t.ID() == arrow.BINARY)
+	return d.Dictionary().NullN() == 0 && canGather(d.Dictionary().DataType())
 }
 
 // parsePartitions returns what n texts of partitionValues prove.

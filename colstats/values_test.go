@@ -62,13 +62,15 @@ func TestBatchFromValues(t *testing.T) {
 	}
 }
 
+// inDictionary returns a dictionary array with one row, which has the first entry.
+func inDictionary(entries arrow.Array) arrow.Array {
+	typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int8, ValueType: entries.DataType()}
+	return array.NewDictionaryArray(typ, leafOf(typ.IndexType, wholeNumbers(0)), entries)
+}
+
 // Without an ArrowType, values may have any type, even one that keeps its nulls outside a validity bitmap.
 func TestNullsOfAnyEncoding(t *testing.T) {
 	null := leafOf(arrow.BinaryTypes.String, []datum{nil})
-	inDictionary := func(entries arrow.Array) arrow.Array {
-		typ := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int8, ValueType: entries.DataType()}
-		return array.NewDictionaryArray(typ, leafOf(typ.IndexType, wholeNumbers(0)), entries)
-	}
 	inRuns := array.NewRunEndEncodedArray(leafOf(arrow.PrimitiveTypes.Int32, wholeNumbers(1)), null, 1, 0)
 	for _, plain := range []arrow.Array{null, array.NewNull(1), inRuns, inDictionary(null)} {
 		for _, values := range []arrow.Array{plain, inDictionary(plain)} {
