@@ -60,8 +60,29 @@ func TestSurvivors(t *testing.T) {
 		t.Errorf("a canceled scan ended with %v, which looks like a proof", err)
 	}
 
+	raw := &colstats.Raw{Len: 1, Demands: []colstats.RawDemand{{}}, LatePaths: lostPaths{}}
+	nameless := func(yield func(*colstats.Batch, error) bool) {
+		b, err := colstats.NewBatch(program.Layout(), raw, colstats.Options{Allocator: mem})
+		if err == nil {
+			defer b.Release()
+		}
+		yield(b, err)
+	}
+	for _, err = range program.Survivors(t.Context(), nameless) {
+	}
+	if !errors.Is(err, errLostPath) {
+		t.Errorf("a scan that can't name a matching file ended with %v", err)
+	}
+
 	_, err = vectorized.CompileSQL(table, []string{"id < 3", "id <"}, vectorized.Options{})
 	if !errors.As(err, new(*predicate.SyntaxError)) || !strings.Contains(err.Error(), "read 1") {
 		t.Errorf("a read that doesn't parse: %v", err)
 	}
 }
+
+var errLostPath = errors.New("the page of paths can't be read")
+
+type lostPaths struct{}
+
+func (lostPaths) Path(int) (string, error) { return "", errLostPath }
+func (lostPaths) Release()                 {}

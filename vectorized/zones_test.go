@@ -1,6 +1,7 @@
 package vectorized
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -234,6 +235,16 @@ func TestManyZones(t *testing.T) {
 	})
 	if err != nil || !slices.Equal(got, want) || stats.Considered != int64(len(files)) {
 		t.Errorf("%v, %+v: got %v, want %v", err, stats, got, want)
+	}
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = p.ScanIn(canceled, zones, func(*colstats.Batch, int64, Result) error { return nil })
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("a canceled scan ended with %v, which looks like a proof", err)
+	}
+	if hit, _, err := p.FirstIn(canceled, zones); hit == nil && err == nil {
+		t.Error("a canceled search ended without a file or an error")
 	}
 }
 

@@ -71,6 +71,10 @@ func TestNoRowIsLostWhenTheTreeGivesUp(t *testing.T) {
 			if found[cell] != (corner[thin] == at) {
 				t.Fatalf("axis %d, cell %v: found is %t", thin, corner, found[cell])
 			}
+			// The search may end at any row, even in the leaf at which the tree gives up.
+			if found[cell] && !x.Find(ranges, func(row int32) bool { return int(row) == cell }) {
+				t.Fatalf("axis %d: a search for cell %v alone misses it", thin, corner)
+			}
 		}
 	}
 }
