@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 )
 
@@ -40,6 +41,44 @@ func TestOnlyTheWindowOfItsOwnTableDecidesAnOffer(t *testing.T) {
 			d, err = c.newOfferSearch(offer, "an earlier table", id).advance(t.Context())
 			if !errors.Is(err, errReplaced) {
 				t.Fatalf("from version %d of an earlier table: %+v, %v", from, d, err)
+			}
+		}
+	})
+}
+
+// The remaining commits can show that an offer was accepted, but not that it was lost.
+func TestOfferWhoseWindowIsPartlyCleanedUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const oldest = 3
+		o := newOffice(t)
+		for version := int64(1); version <= oldest; version++ {
+			o.put(deltalog.CommitName(version), fmt.Sprintf(`{"commitInfo":{"txnId":"%d"}}`, version))
+		}
+		s, err := deltalog.Open(o.store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		state, err := s.State(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := checkpoint.Write(t.Context(), o.store, state, checkpoint.WriteOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		for version := range int64(oldest) {
+			if err := o.store.Delete(t.Context(), deltalog.CommitName(version)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o.put(deltalog.CommitName(oldest+1), `{"commitInfo":{"txnId":"4"}}`)
+		c := newCommitter(t, o.store, CommitOptions{})
+		defer c.Close()
+		offer := offerName{1, uuid.NewString()}
+		for id, want := range map[string]Fate{"2": VersionGone, "4": Landed} {
+			unknown := &OutcomeUnknownError{Version: offer.from, TxnID: id, Offer: offer.String()}
+			if got, err := c.Resolve(t.Context(), unknown); got != want || err != nil {
+				t.Errorf("the transaction of version %s: got %v, %v, want %v", id, got, err, want)
 			}
 		}
 	})

@@ -237,6 +237,23 @@ func TestWriterSendsItsOwnLostBatchAgain(t *testing.T) {
 	}
 }
 
+// Only the transaction's own view still has the batch when it is committed.
+func TestBatchThatIsLostDuringATransactionCanBeSentAgain(t *testing.T) {
+	inStores(t, "batch", func(t *testing.T, store logstore.Store) {
+		g := openCommitter(t, store)
+		send := engineSender(t.Context(), g.Begin, g.Commit)
+		check(send(batch("app", 1)))
+		txn := must(g.Begin(t.Context()))
+		txn.Actions = batch("app", 1)
+		overwriteWithBatch(t, store, 1)
+		time.Sleep(5 * time.Minute) // the committer compares its commits with the log
+		if _, err := g.Commit(t.Context(), txn); !errors.Is(err, conflict.ErrCleanedUp) {
+			t.Fatalf("got %v, want %v", err, conflict.ErrCleanedUp)
+		}
+		check(send(txn.Actions))
+	})
+}
+
 // Such a transaction has no view of its own that the log could contradict.
 func TestHandMadeTransactionSendsALostBatchAgain(t *testing.T) {
 	inStores(t, "batch", func(t *testing.T, store logstore.Store) {

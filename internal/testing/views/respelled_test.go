@@ -152,15 +152,28 @@ func TestPathIsRespelledDuringATransaction(t *testing.T) {
 }
 
 func TestCommitterComparesPathsWithANewCheckpoint(t *testing.T) {
-	for _, respelled := range []bool{false, true} {
-		run(t, fmt.Sprint("respelled=", respelled), func(t *testing.T) {
+	for _, tt := range []struct{ respelled, atReadVersion, refreshed bool }{
+		{},
+		{respelled: true},
+		{respelled: true, refreshed: true},
+		{respelled: true, atReadVersion: true},
+		{respelled: true, atReadVersion: true, refreshed: true},
+	} {
+		run(t, fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			ctx := t.Context()
 			store := tableWithSpace(t)
 			g := openCommitter(t, store)
 			txn := removal(t, g.Index(), "ID <= 2")
 			writeCommit(t, store, 2, oldDeltaRS, "plain", row{9})
-			if respelled {
+			if tt.atReadVersion {
+				g = openCommitter(t, store)
+				txn = removal(t, g.Index(), "ID <= 2")
+			}
+			if tt.respelled {
 				respell(t, store, 2)
+				if tt.refreshed {
+					check(g.Refresh(ctx))
+				}
 				if _, err := g.Commit(ctx, txn); !errors.Is(err, conflict.ErrCleanedUp) {
 					t.Errorf("a remove with the old spelling: %v", err)
 				}
