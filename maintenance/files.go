@@ -77,6 +77,7 @@ type Unused struct {
 
 	garbage    *garbage
 	partitions directories
+	unlisted   error // why the walk left out a folder
 }
 
 // FindUnused finds the files that VACUUM would delete: those of commits that failed, those that crashed writers left
@@ -148,10 +149,9 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 		}
 		return skipped
 	}
-	var unlisted error
 	for e, err := range g.store.(logstore.Walker).Walk(ctx, skip) {
 		if refusal.Is(err) && begun {
-			unlisted = err
+			u.unlisted = err
 			continue
 		}
 		begun = true
@@ -168,8 +168,8 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 			u.Files = append(u.Files, e)
 		}
 	}
-	if unlisted != nil {
-		g.found.warnRefused("a directory wasn't searched for unused files", unlisted)
+	if u.unlisted != nil {
+		g.found.warnRefused("a directory wasn't searched for unused files", u.unlisted)
 		if err := u.spareOtherTables(ctx); err != nil {
 			return err
 		}

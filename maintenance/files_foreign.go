@@ -19,7 +19,8 @@ import (
 // they may be change data under an unusual name, or a checkpoint may have lost them.
 //
 // Files with the table's own names cause no search, because failed writers leave such files in healthy tables. That
-// changes if a live file is missing from the folder, because its path in the checkpoint may be damaged.
+// changes if a live file is missing from the folder, because its path in the checkpoint may be damaged. It also
+// changes after an incomplete walk, which may have missed the one file that would have caused a search.
 //
 // With vectors, it also searches for all files of deletion vectors. A checkpoint that has lost a vector still has the
 // right number and size of files, and a tombstone accounts for only one of a file's vectors.
@@ -39,7 +40,7 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		if ending != ".parquet" && ending != ".bin" {
 			continue
 		}
-		if g.isOwn(e) && g.needed.unseen == 0 && !always {
+		if g.isOwn(e) && g.needed.unseen == 0 && u.unlisted == nil && !always {
 			continue
 		}
 		sought[e.Name] = e.ModTime
