@@ -48,8 +48,6 @@ type maintainer struct {
 func (m *maintainer) start(committer *conflict.GroupCommitter) {
 	m.log, m.index = committer.Log(), committer.Index()
 	m.compactions = compaction.Schedule{Index: m.index, Committer: committer}
-	// The first compaction loads all files. Counting on from the version spares most short-lived processes that cost.
-	m.filesToGo.Store(filesPerCompaction - m.index.Head().Version%filesPerCompaction)
 	m.life, m.cancel = context.WithCancel(context.Background())
 }
 

@@ -35,8 +35,8 @@ func TestStartReadsEachCommitOnce(t *testing.T) {
 	})
 }
 
-// A process decides by itself when to compact. The schedule heeds even its first call.
-func TestAShortJobCompactsOnlyIfItAsks(t *testing.T) {
+// The schedule heeds its first call, whatever the version is.
+func TestAJobWithOneCommitCompacts(t *testing.T) {
 	for left := int64(16); left < 20; left++ {
 		synctest.Test(t, func(t *testing.T) {
 			store := remoteStore()
@@ -50,10 +50,8 @@ func TestAShortJobCompactsOnlyIfItAsks(t *testing.T) {
 			defer s.close()
 			check(t, sent.send(t.Context(), s, visits{100: 1}))
 			s.maintainer.background.Wait()
-			before := int64(len(liveFiles(t, s)))
-			check(t, s.maintainer.compactions.After(t.Context(), s.committer.Head().Version))
-			if after := int64(len(liveFiles(t, s))); before < left || after >= left {
-				t.Errorf("the table has %d files after the commit, and %d after the call", before, after)
+			if files := int64(len(liveFiles(t, s))); files >= left {
+				t.Errorf("%d small files stay", files)
 			}
 		})
 	}
