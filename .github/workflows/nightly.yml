@@ -89,6 +89,7 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           cache: newest
+          go: stable # a dependency may ask for the newest Go
       - run: .ci/run newest
 
   chain:
