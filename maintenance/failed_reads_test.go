@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -54,6 +55,11 @@ func failEachRead(t *testing.T, table *testTable, job step) {
 		t.Fatal(err)
 	}
 	files := filesIn(&table.store.Mem)
+	for name := range files {
+		if isTarget(name) && !want.has(name) {
+			t.Fatalf("the job deletes %s on a healthy store", name)
+		}
+	}
 	for _, r := range healthy.seen {
 		failures := []error{&net.OpError{Op: "read", Err: errors.New("no route")}}
 		if r.op != storetest.ReadAt || allcases.Wanted() { // a denial usually comes when the file is opened
@@ -62,6 +68,9 @@ func failEachRead(t *testing.T, table *testTable, job step) {
 		for _, failure := range failures {
 			plan := readPlan{failing: r, err: failure}
 			got, err := plan.run(t.Context(), table, job)
+			if got.hasDanglingHint(t.Context()) {
+				t.Fatalf("%+v fails with %q, and the job leaves a hint without its checkpoint", r, failure)
+			}
 			for name := range files {
 				// A job may drop a hint that it can't read, because readers do without one.
 				if want.has(name) && !got.has(name) && name != hintFile {
@@ -72,8 +81,37 @@ func failEachRead(t *testing.T, table *testTable, job step) {
 	}
 }
 
+// hasDanglingHint reports whether _last_checkpoint names a version that has no checkpoint.
+func (t *testTable) hasDanglingHint(ctx context.Context) bool {
+	text, _, err := t.store.Get(ctx, hintFile, 1<<20)
+	if errors.Is(err, logstore.ErrNotFound) {
+		return false
+	}
+	hint := must(checkpoint.ParseLastCheckpoint(must(text, err)))
+	return !strings.Contains(t.names(), fmt.Sprintf("%020d.checkpoint.", hint.Version))
+}
+
 // restoredFile is added again just before a job deletes data, in the tables that have it.
 const restoredFile = "restored.parquet"
+
+// lastListedFile ends each walk with a refusal, in the tables that have it.
+const lastListedFile = "other/Last.parquet"
+
+const targetPrefix = "target-of-"
+
+// targetOf returns the file that a name is a symbolic link to, in the tables that have this file.
+func targetOf(name string) string { return targetPrefix + strings.ReplaceAll(name, "/", "-") }
+
+func isTarget(name string) bool { return strings.HasPrefix(name, targetPrefix) }
+
+// needF1InOneCheckpoint makes a retained version need f1. Only checkpoint 3 shows that, by an absolute path.
+func needF1InOneCheckpoint(t *testing.T, table *testTable) {
+	const absolute = "file:///table/f1"
+	table.commit(addAt(absolute))
+	table.play(t, "copy nextWeek")
+	table.commit(table.remove(absolute))
+	table.play(t, "prune")
+}
 
 // delicateTables have old files that stay only because of what a single read shows.
 var delicateTables = []struct {
@@ -89,11 +127,29 @@ var delicateTables = []struct {
 		table.play(t, "prune")
 	}},
 	{"only a tombstone", "vacuum", func(t *testing.T, table *testTable) {
+		table.put(targetOf("f0"))
 		table.play(t, "nextWeek removeF0 copy expire")
+	}},
+	{"only an old checkpoint", "tidy", needF1InOneCheckpoint},
+	{"only a corrected checkpoint", "vacuum", func(t *testing.T, table *testTable) {
+		table.put(targetOf("f0"))
+		table.play(t, "sum lose nextWeek removeF0 prune sum")
+	}},
+	{"links in the log and outside the table", "vacuum", func(t *testing.T, table *testTable) {
+		table.put(targetOf(deltalog.CommitName(1)))
+		table.put(targetOf("/outside/link"))
+		table.commit(addAt("file:///outside/link"))
+		table.play(t, "nextWeek")
+	}},
+	{"another table whose log the walk misses", "vacuum", func(t *testing.T, table *testTable) {
+		table.put(lastListedFile)
+		table.put("other/" + deltalog.CommitName(0))
+		table.play(t, "nextWeek")
 	}},
 	{"change data", "vacuum", func(t *testing.T, table *testTable) {
 		changes := &action.CDC{Path: "_change_data/a.parquet", Size: 1}
 		table.put(changes.Path)
+		table.put(targetOf(changes.Path))
 		table.play(t, "nextWeek")
 		table.commit(changes)
 		table.play(t, "copy commit")
@@ -123,6 +179,14 @@ var delicateTables = []struct {
 			table.put(fmt.Sprint("f", version))
 		}
 	}},
+	{"a loss that only tidied commits show", "tidy", func(t *testing.T, table *testTable) {
+		lost := filename.New("t", "", 0)
+		table.commit(table.written(lost))
+		table.play(t, "copy nextWeek commit")
+		table.doSteps("tidy")
+		table.lossyCheckpoint(t, lost, "x"+lost)
+		table.play(t, "nextWeek commit")
+	}},
 	{"a loss that a checksum file shows", "log vacuum", func(t *testing.T, table *testTable) {
 		table.play(t, "sum lose")
 		table.expireAll()
@@ -134,6 +198,11 @@ var delicateTables = []struct {
 	}},
 	{"checkpoints to thin", "tidy", func(t *testing.T, table *testTable) {
 		table.play(t, "copy add.path commit copy commit copy nextWeek commit")
+	}},
+	{"a stale hint", "log", func(t *testing.T, table *testTable) {
+		table.play(t, "copy commit copy")
+		must(0, table.store.Put(t.Context(), hintFile, []byte(`{"version":2,"size":5}`)))
+		table.expireAll()
 	}},
 	{"sidecars", "log", func(t *testing.T, table *testTable) {
 		table.commit(metadataWith(map[string]string{"delta.checkpointPolicy": "v2"}))
@@ -173,6 +242,26 @@ func TestVacuumNeedsEveryPathOfItsCheckpoints(t *testing.T) {
 	}
 }
 
+func TestTidyNeedsEveryPathOfItsOldestCheckpoint(t *testing.T) {
+	table := scriptedTable(t, "")
+	needF1InOneCheckpoint(t, table)
+	name := deltalog.Dir + "/" + checkpoint.Name{Version: 3}.String()
+	parquettest.DamagePage(t, table.store, name, 1, "add.path")
+	table.store.SetModTime(name, start)
+	if err := irreversibleSteps["tidy"].run(t.Context(), table); !table.has("f1") {
+		t.Errorf("the job deletes the file, and returns %v", err)
+	}
+}
+
+// A vacuum learns the files of so late a commit only from the newest version.
+func TestVacuumNeedsEveryPathOfTheNewestVersion(t *testing.T) {
+	table := scriptedTable(t, "nextWeek"+strings.Repeat(" commit", 110))
+	table.commit(addOf("marked", &namelessVector))
+	if err := irreversibleSteps["vacuum"].run(t.Context(), table); !table.has("f1") {
+		t.Errorf("the job deletes a file that may have the vector, and returns %v", err)
+	}
+}
+
 // A vacuum reads so late a commit only for its change data. This log is too long to fail each read.
 func TestVacuumNeedsTheLateCommitOfChangeData(t *testing.T) {
 	for _, name := range []string{"_change_data/a.parquet", "unusual.parquet"} {
@@ -192,7 +281,7 @@ func TestVacuumNeedsTheLateCommitOfChangeData(t *testing.T) {
 // After the search, the file f1 may have come into use. The vacuum can't find that out.
 func TestVacuumNeedsToKnowWhatHasComeIntoUse(t *testing.T) {
 	damaged := addOf("f0", &namelessVector)
-	for _, user := range []string{"reader", "transaction", "commit", "new table"} {
+	for _, user := range []string{"reader", "transaction", "commit", "new feature", "new table"} {
 		table := scriptedTable(t, "copy nextWeek commit")
 		var current string
 		log := table.failingFor(deltalog.CommitName(1), logstore.ErrDenied, storetest.Get, storetest.Open).log
@@ -210,6 +299,10 @@ func TestVacuumNeedsToKnowWhatHasComeIntoUse(t *testing.T) {
 		switch user {
 		case "commit":
 			table.commit(damaged)
+		case "new feature":
+			p := *must(table.log.Head(t.Context())).Protocol
+			p.WriterFeatures = append(slices.Clone(p.WriterFeatures), "unknownFeature")
+			table.commit(&p)
 		case "new table":
 			for e, err := range table.store.List(t.Context(), deltalog.Dir, "") {
 				must(0, table.store.Delete(t.Context(), must(e, err).Name))
@@ -227,6 +320,9 @@ func TestVacuumNeedsToKnowWhatHasComeIntoUse(t *testing.T) {
 
 // walkStep stands for the request that continues a walk after some file.
 const walkStep storetest.Op = "Walk"
+
+// followLink stands for the request that reads a symbolic link.
+const followLink storetest.Op = "Resolve"
 
 // A storeRead identifies a request, whatever the order of the requests for other files is.
 type storeRead struct {
@@ -252,6 +348,9 @@ func (p *readPlan) fails(op storetest.Op, name string) bool {
 		r.repeats++
 	}
 	p.seen = append(p.seen, r)
+	if op == followLink && p.failing.op == op { // the failure lasts, because a job follows most links twice
+		return name == p.failing.name && r.repeats >= p.failing.repeats
+	}
 	return r == p.failing
 }
 
@@ -272,20 +371,41 @@ func (p *readPlan) run(ctx context.Context, original *testTable, job step) (*tes
 		}
 		return nil
 	})
-	table.log = deltalog.Open(plannedWalker{walkable{store, table.store}, p}, deltalog.Options{Workers: 1})
+	table.log = deltalog.Open(plannedWalker{walkable{store, table.store}, p, table}, deltalog.Options{Workers: 1})
 	return table, job.run(ctx, table)
 }
 
-// A plannedWalker ends its walks at the failing read of a plan.
+// A plannedWalker ends its walks at the failing read of a plan. It also has the table's links.
 type plannedWalker struct {
 	walkable
-	plan *readPlan
+	plan  *readPlan
+	table *testTable
+}
+
+func (w plannedWalker) Resolver() func(string) (string, error) {
+	files := slices.Collect(maps.Keys(filesIn(&w.table.store.Mem)))
+	if !slices.ContainsFunc(files, isTarget) {
+		return nil
+	}
+	return func(name string) (string, error) {
+		if !slices.Contains(files, targetOf(name)) {
+			return name, nil
+		}
+		if w.plan.fails(followLink, name) {
+			return "", w.plan.err
+		}
+		return targetOf(name), nil
+	}
 }
 
 func (w plannedWalker) Walk(ctx context.Context, skip func(string) bool) iter.Seq2[logstore.Entry, error] {
 	return func(yield func(logstore.Entry, error) bool) {
 		for e, err := range w.walkable.Walk(ctx, skip) {
 			if !yield(e, err) {
+				return
+			}
+			if e.Name == lastListedFile {
+				yield(logstore.Entry{}, logstore.ErrDenied)
 				return
 			}
 			if w.plan.fails(walkStep, e.Name) {
