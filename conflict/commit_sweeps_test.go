@@ -130,9 +130,45 @@ func TestVacuumsGoByTheDateInTheStore(t *testing.T) {
 			u.store.SetModTime(file.Path, time.Now().Add(-took))
 			u.others(vacuumStart(time.Hour))
 			u.fill()
-			if _, err := u.commit(file); !errors.Is(err, want) {
+			undated := &action.Txn{AppID: "app"} // it must not hide the date of the action before it
+			if _, err := u.commit(file, undated, u.writeFile("quick")); !errors.Is(err, want) {
 				t.Errorf("an upload of %v: got %v, want %v", took, err, want)
 			}
 		})
 	}
+}
+
+// A caller that fills in a transaction may have written the files before it read the version.
+func TestUnknownBeginningHidesNoVacuum(t *testing.T) {
+	eachBypass(t, CommitOptions{}, []string{basicProtocol, table()}, func(t *testing.T, u *unreadLog) {
+		file := u.writeFile("new")
+		u.others(vacuumStart(0))
+		u.fill()
+		txn := u.begin()
+		txn.began = time.Time{}
+		txn.Actions = []action.Action{file}
+		if _, err := u.committer.Commit(t.Context(), txn); !errors.Is(err, ErrFilesGone) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// The unread commits seem older than the file, which a VACUUM among them has deleted.
+func TestSlowClockOfTheStoreHidesNoVacuum(t *testing.T) {
+	o := CommitOptions{Spark: TrustSpark}
+	eachBypass(t, o, []string{basicProtocol, table()}, func(t *testing.T, u *unreadLog) {
+		written := time.Now()
+		u.others(vacuumStart(0))
+		u.others(vacuumEnd)
+		u.fill()
+		for version := readTxn(t, u.store).ReadVersion; version > 1; version-- {
+			u.store.SetModTime(deltalog.CommitName(version), written.Add(-time.Hour))
+		}
+		txn := u.begin()
+		txn.WrittenSince = written
+		txn.Actions = []action.Action{newFile("deleted")}
+		if _, err := u.committer.Commit(t.Context(), txn); !errors.Is(err, ErrFilesGone) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
