@@ -15,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// A visitRow is a row of testdata/stored/e7d19af8/visits, and of 8ac1ba84/gap.
+// A visitRow is a row of testdata/stored/e7d19af8/visits, 8ac1ba84/gap and 301e33d8/mapped.
 type visitRow struct {
 	ID   int64
 	City string
@@ -99,4 +99,26 @@ func TestStoredLogWithAGap(t *testing.T) {
 	if _, err := fs.Stat(os.DirFS(dir), deltalog.CommitName(1)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the commit before the gap is still there: %v", err)
 	}
+}
+
+func TestStoredUpgradeToColumnMapping(t *testing.T) {
+	ctx := t.Context()
+	store, _ := copyVisits(t, "301e33d8/mapped")
+	at := time.Date(2026, 7, 1, 12, 30, 0, 0, time.UTC)
+	table := openQuiet(t, store, deltaskip.Options{})
+	beforeRename := int64(2)
+	query := deltaskip.Where("town = 'Lima'")
+	query.Version = &beforeRename
+	if n := must(table.Count(ctx, query)); n != 1 {
+		t.Errorf("the old name finds %d rows, want 1", n)
+	}
+
+	if n := must(table.Count(ctx, deltaskip.Where("city IS NULL"))); n != 1 {
+		t.Errorf("%d rows have no city, want 1", n)
+	}
+
+	must(table.Delete(ctx, "city IS NULL"))
+	added := visitRow{4, "Cork", at}
+	must(deltaskip.AppendRows(ctx, table, []visitRow{added}))
+	checkVisits(t, store, visitRow{2, "Graz", at}, added)
 }
