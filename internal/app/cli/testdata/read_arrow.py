@@ -9,8 +9,9 @@ import pyarrow as pa
 reader = pa.ipc.open_stream(sys.stdin.buffer)
 files = reader.read_all()
 files.validate(full=True)
-kept = duckdb.sql("SELECT path FROM files WHERE verdict <> 'None' ORDER BY path").fetchall()
-sums = duckdb.sql('SELECT min("id.lower"), max("id.upper"), count("id.lower"), sum(size), sum("numRecords") FROM files').fetchall()[0]
+db = duckdb.connect(config={"autoinstall_known_extensions": False})
+kept = db.sql("SELECT path FROM files WHERE verdict <> 'None' ORDER BY path").fetchall()
+sums = db.sql('SELECT min("id.lower"), max("id.upper"), count("id.lower"), sum(size), sum("numRecords") FROM files').fetchall()[0]
 print(json.dumps({
     "columns": files.schema.names,
     "rows": files.to_pylist(),

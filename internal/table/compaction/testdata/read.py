@@ -30,7 +30,8 @@ for t in work["tables"]:
     counted = 0
     for name in after.file_uris():
         n = pyarrow.parquet.read_table(name, partitioning=None).num_rows
-        found = duckdb.sql("SELECT * FROM read_parquet('%s', hive_partitioning=false)" % name.replace("'", "''")).fetchall()
+        db = duckdb.connect(config={"autoinstall_known_extensions": False})
+        found = db.sql("SELECT * FROM read_parquet('%s', hive_partitioning=false)" % name.replace("'", "''")).fetchall()
         if len(found) != n:
             failures += 1
             print("%s: DuckDB reads %d rows, and PyArrow %d" % (name, len(found), n))
