@@ -17,8 +17,8 @@ import (
 // source of its last Delta release lists the features.
 const (
 	polars        = "Polars 2.2"
-	deltaRS       = "delta-rs 1.7"
-	deltaRSToData = `delta-rs 1.7 (to_pyarrow_table, to_pandas) without engine="datafusion"`
+	deltaRS       = "delta-rs 1.8"
+	deltaRSToData = `delta-rs 1.8 (to_pyarrow_table, to_pandas) without engine="datafusion"`
 	spark3        = "Spark 3 (Delta 3.3)"
 )
 
