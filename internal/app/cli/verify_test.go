@@ -75,7 +75,7 @@ func TestVerifyFindsFalsehoods(t *testing.T) {
 		for _, f := range falsehoods {
 			t.Run(without+"/"+f.to, func(t *testing.T) {
 				s := newVerifiedTable(t, "--property delta.checkpoint.writeStatsAs"+without+"=false")
-				s.run("stats t --verify", exitDone, "checked 2 of 2 files (100 %), with 4 rows", "No false")
+				s.run("stats t --verify", exitDone, "checked 2 of 2 files (100 %), with 4 rows", "agree with the rows")
 				s.falsify(f.from, f.to)
 				before := s.files()
 				checkWidth(t, s.run("stats t --verify", exitConflict, "1 false statistic in 1 file: site=a/", f.says))

@@ -161,7 +161,7 @@ func (v *VerifyJSON) print(w *bufio.Writer) {
 	fmt.Fprintf(w, "version %d: checked %d of %s (%s), with %s\n",
 		v.Version, v.Checked, base.Count(v.Files, "file"), percent(v.Share), base.Count(v.Rows, "row"))
 	if v.FalseFiles == 0 && v.Checked > 0 {
-		fmt.Fprintln(w, "No false statistic in the checked files would mislead deltaskip.")
+		fmt.Fprintln(w, "In the checked files, the statistics that deltaskip uses agree with the rows.")
 	}
 	if v.UnreadableFiles > 0 {
 		v.printUnreadable(w)
