@@ -50,8 +50,8 @@ type Engine struct {
 // Without winners, the result has the commit for the first attempt.
 //
 // A file's bounds for a column count if its statistics have numRecords, and the column's null count: see
-// [action.Add]. Set txn.ReadFiles if you know them. Otherwise every file that a winner removes counts as read, unless the
-// partition values or statistics in its remove rule that out.
+// [action.Add]. Set txn.ReadFiles if you know them. Otherwise every file that a winner removes counts as read, unless
+// the partition values or statistics in its remove rule that out.
 //
 // The actions get row ids and an in-commit timestamp, and must follow the same rules as those of a [Committer]. Where a
 // Committer would look something up in the log, an error or Result.Caveats says which field to set. Rules about the
