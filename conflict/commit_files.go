@@ -36,10 +36,6 @@ import (
 // committer first reads the commits since the files were written, within the limits of [hazards.Record.Search]. Any
 // other transaction costs no request.
 
-// ErrFilesGone matches the error of a transaction whose files a vacuum has deleted, or is deleting. Nothing was
-// committed.
-var ErrFilesGone = errors.New("files of the version no longer exist")
-
 const (
 	// The files of a group are looked for concurrently: one for each member, within these bounds.
 	leastLookups = 32

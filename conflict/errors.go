@@ -525,6 +525,10 @@ func (e *RetriesExhaustedError) Error() string {
 func (e *RetriesExhaustedError) Unwrap() error        { return e.Err }
 func (e *RetriesExhaustedError) Is(target error) bool { return target == ErrRetriesExhausted }
 
+// ErrFilesGone matches the error of a transaction whose files a vacuum has deleted, or is deleting. Nothing was
+// committed.
+var ErrFilesGone = errors.New("files of the version no longer exist")
+
 // ErrCleanedUp matches the error of a transaction whose read version is so old that commits after it have been cleaned
 // up, or whose view the log contradicts. Nothing was written. Read the table again and redo the work.
 var ErrCleanedUp = errors.New("the log no longer has all versions since the one that was read: read the table again")
