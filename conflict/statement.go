@@ -19,7 +19,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/marks"
-	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -151,11 +150,7 @@ func (e Engine) confirmCount(ctx context.Context, file *action.Add, logged int64
 	if e.Open == nil {
 		return logged, true
 	}
-	source := e.checker().source()
-	err := confirm.Read(ctx, source, &action.Add{Path: file.Path}, func(data *rows.File) (err error) {
-		n, err = confirm.CountRows(data, source.Limits)
-		return err
-	})
+	n, err := confirm.CountRows(ctx, e.checker().source(), file.Path)
 	if err != nil {
 		return logged, confirm.IsUnreadable(err)
 	}

@@ -85,9 +85,13 @@ func (w *watchedData) ReadAt(p []byte, offset int64) (n int, err error) {
 	return w.Data.ReadAt(p, offset)
 }
 
-// CountRows returns the number of rows in a file's footer, which includes deleted rows.
-func CountRows(file *rows.File, limits rows.Limits) (n int64, err error) {
-	groups, _, err := rows.Summarise(file, nil, nil, rows.Options{Limits: limits})
+// CountRows returns the number of rows in a file's footer, which includes deleted rows. It fails like [Read].
+func CountRows(ctx context.Context, source rows.Source, path string) (n int64, err error) {
+	var groups []int64
+	err = Read(ctx, source, &action.Add{Path: path}, func(file *rows.File) (err error) {
+		groups, _, err = rows.Summarise(file, nil, nil, rows.Options{Limits: source.Limits})
+		return err
+	})
 	for _, rows := range groups {
 		n += rows
 	}

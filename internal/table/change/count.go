@@ -3,11 +3,9 @@ package change
 import (
 	"context"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/confirm"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 // LiveRows returns the number of rows of a file that aren't deleted, as a change with the given marks counts them.
@@ -37,11 +35,7 @@ func (v *View) fileRows(ctx context.Context, f File, marks Marks, least int64) (
 	if marks.All && plausible { // the file goes in any case, so the number is only reported
 		return logged, nil
 	}
-	count := func(data *rows.File) (err error) {
-		n, err = confirm.CountRows(data, v.Source.Limits)
-		return err
-	}
-	err = confirm.Read(ctx, v.Source, &action.Add{Path: f.Path}, count)
+	n, err = confirm.CountRows(ctx, v.Source, f.Path)
 	if confirm.IsUnreadable(err) && plausible { // a program's own Find may mark rows of such a file
 		return logged, nil
 	}
