@@ -8,7 +8,7 @@ import (
 
 func init() {
 	bridge.Register(bridge.Committers[GroupCommitter, deltalog.Head, CommitOptions, opening.Owner]{
-		AwaitInterval:   (*GroupCommitter).awaitTurn,
+		AwaitTurn:       (*GroupCommitter).awaitTurn,
 		HeadWithBatches: (*GroupCommitter).headWithBatches,
 		SetOwner:        func(o *CommitOptions, owner opening.Owner) { o.owner = owner },
 		SetSize:         (*GroupCommitter).setSize,

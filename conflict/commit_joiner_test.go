@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -102,6 +104,45 @@ func TestTheLastCallOfAJoinerLeavesNoClaim(t *testing.T) {
 			defer joiner.Committer.Close()
 			if _, err := joiner.Commit(t.Context(), keys, "call"); err != nil || !withdrawn.Load() {
 				t.Errorf("keys %v: %v, withdrawn: %t", keys, err, withdrawn.Load())
+			}
+		})
+	}
+}
+
+// A sorting would spoil the transaction of another process that has claimed rows, and so would a joined call.
+func TestSortingsAndJoinedCallsWaitForKnownClaims(t *testing.T) {
+	for _, kind := range []string{"sorting", "joined call", "other commit"} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := t.Context()
+			o := newOffice(t, basicProtocol, table())
+			claim := claims.NewLine(o.store, nil).Begin(ctx, &retry.Budget{})
+			claim.Lost(ctx, retry.Loss{}, &retry.Budget{})
+			var rival sync.WaitGroup
+			defer rival.Wait()
+			rival.Go(func() {
+				time.Sleep(2 * time.Second)
+				claim.End()
+			})
+			g := newGroup(t, o.store, GroupOptions{}) // polls for claims
+			defer g.Close()
+
+			txn := readTxn(t, o.store, add("ours"))
+			var err, want error
+			began := time.Now()
+			switch kind {
+			case "joined call":
+				build := func(context.Context, []string) (*Transaction, error) { return txn, nil }
+				_, err = (&Joiner[int, string]{Committer: g, Build: build}).Commit(ctx, []int{1}, "call")
+			case "sorting":
+				txn.Sortings = []Sorting{{}}
+				want = ErrTransaction // that is found out after the wait
+				fallthrough
+			default:
+				_, err = g.Commit(ctx, txn)
+			}
+			took := time.Since(began)
+			if !errors.Is(err, want) || (took >= 2*time.Second) == (kind == "other commit") {
+				t.Errorf("%s: took %v: %v", kind, took, err)
 			}
 		})
 	}

@@ -116,7 +116,7 @@ type DataFiles[Table, Add any] struct {
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
 type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
-	AwaitInterval   func(g *GroupCommitter, lead time.Duration)
+	AwaitTurn       func(g *GroupCommitter, lead time.Duration)
 	HeadWithBatches func(g *GroupCommitter, ctx context.Context, app *string) (*Head, error)
 	SetOwner        func(*CommitOptions, Owner)
 	SetSize         func(g *GroupCommitter, counted *Head)

@@ -286,7 +286,11 @@ func (c *Claim) Lost(ctx context.Context, loss retry.Loss, b *retry.Budget) (atO
 	default:
 		c.line.Poll(ctx) // a writer that began earlier may have made its claim later
 	}
-	c.line.await(ctx, c.name, b, c.Waited)
+	rank := c.name
+	if first := c.line.firstOnRows(); first != nil && c.tenure.OnRows && loss.Foreign {
+		rank = first.name // one winner can spoil many changes, which have no reason to wait for each other
+	}
+	c.line.await(ctx, rank, b, c.Waited)
 	return !c.tenure.Hopeless()
 }
 

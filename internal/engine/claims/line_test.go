@@ -402,3 +402,28 @@ func TestNoClaimWaitsForItself(t *testing.T) {
 		}
 	}
 }
+
+// A sorting by another process can spoil many changes at once. In a queue, each would hold up all writers in turn.
+func TestChangesThatLoseToOthersShareTheirPlace(t *testing.T) {
+	for _, foreign := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, l := t.Context(), NewLine(memstore.New(), nil)
+			loss := retry.Loss{Took: time.Millisecond, Foreign: foreign}
+			first := l.Begin(ctx, &retry.Budget{})
+			second := l.Begin(ctx, &retry.Budget{})
+			defer second.End()
+			first.Lost(ctx, loss, &retry.Budget{})
+			var work sync.WaitGroup
+			defer work.Wait()
+			work.Go(func() {
+				time.Sleep(time.Second)
+				first.End()
+			})
+			began := time.Now()
+			second.Lost(ctx, loss, &retry.Budget{})
+			if waited := time.Since(began) >= time.Second; waited == foreign {
+				t.Errorf("foreign is %t, and the second change has waited for %v", foreign, time.Since(began))
+			}
+		})
+	}
+}

@@ -36,10 +36,25 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 		return nil
 	}
 	l.mu.Lock()
+	yields := l.yields
+	l.mu.Unlock()
+	if yields {
+		l.Yield(ctx, b)
+	}
+	l.yieldToOwn(ctx, b)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.yields = l.yields && ctx.Err() != nil
+	return l.newClaim(rowsPrefix, claimLease)
+}
+
+// Yield waits for the claims of others that the last poll has found, and reports whether there were any.
+func (l *Line) Yield(ctx context.Context, b *retry.Budget) bool {
+	l.mu.Lock()
 	var last string
 	for _, s := range l.others {
 		// The commit waits for claims on the log. It has its files by then, and follows the log meanwhile.
-		if l.yields && !s.expired && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
+		if !s.expired && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
 			last = s.Name
 		}
 	}
@@ -47,11 +62,7 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 	if last != "" {
 		l.await(ctx, last+"\x00", b, func() {})
 	}
-	l.yieldToOwn(ctx, b)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.yields = l.yields && ctx.Err() != nil
-	return l.newClaim(rowsPrefix, claimLease)
+	return last != ""
 }
 
 // yieldToOwn waits for the first claim on rows of this process. While that claim is in line, so is the whole process:

@@ -2,6 +2,8 @@
 package opening
 
 import (
+	"context"
+
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -19,6 +21,8 @@ type Owner struct {
 	// Restarted is called before Moved reports a gap, if the log no longer continues the versions that the committer
 	// knew. After any other gap, the committer has only skipped commits.
 	Restarted func()
+	// Prefetch runs a read into the owner's cache in the background. Its context ends when the owner is closed.
+	Prefetch func(read func(context.Context))
 }
 
 // A Committer is a conflict.GroupCommitter, whose package imports this one.

@@ -124,7 +124,7 @@ func TestClashesOnlyStopTheOffersThatTurnsCanReplace(t *testing.T) {
 		{Interval: Interval{Length: time.Second}}: Offer,
 	} {
 		w := newWriter()
-		w.SawClash(noon)
+		w.SawClash(noon.Add(-minTrip))
 		w.SawClash(noon)
 		v.Stage = Checked
 		v.MayOffer, v.Collector = true, true

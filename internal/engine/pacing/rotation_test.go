@@ -79,3 +79,63 @@ func TestOnlyBusyWritersWhoseCallersMoveAskForTurns(t *testing.T) {
 		t.Errorf("a writer that is no longer busy must give up its place: signs %t with %+v", signs, s)
 	}
 }
+
+func TestOnlyRepeatedClashesCount(t *testing.T) {
+	const window = MaxPatience * minTrip
+	for _, tt := range []struct {
+		name   string
+		signed bool          // another writer has just asked for a turn
+		gap    time.Duration // since an earlier clash
+		want   bool
+	}{
+		{name: "two versions in a row", gap: window, want: true},
+		{name: "two versions far apart", gap: window + 1},
+		{name: "many losses to one version"},
+		{name: "the signer has lost to this writer before", signed: true, gap: time.Hour, want: true},
+	} {
+		w := newWriter()
+		w.SawClash(noon.Add(-tt.gap))
+		if tt.signed {
+			w.Saw(Signature{Writer: "b", Again: true}, noon.Add(-minTrip))
+		}
+		w.SawClash(noon)
+		if w.Clashing(noon) != tt.want || w.Clashing(noon.Add(memory)) {
+			t.Errorf("%s: clashing is %t, and then %t", tt.name, w.Clashing(noon), w.Clashing(noon.Add(memory)))
+		}
+	}
+}
+
+func TestOnlyTheLastTurnsOfOthersOverlap(t *testing.T) {
+	w := newWriter()
+	for _, turn := range []string{"a1", "b1", "b2"} {
+		w.Saw(Signature{Writer: turn[:1], Again: true, Files: map[string]bool{turn: true}}, noon)
+	}
+	for file, want := range map[string]bool{"a1": false, "b1": false, "b2": true} {
+		changes := func(files map[string]bool) bool { return files[file] }
+		if w.Overlaps("a", changes, noon) != want || w.Overlaps("a", changes, noon.Add(memory)) {
+			t.Errorf("a change of %s: want %t, and false later", file, want)
+		}
+	}
+}
+
+func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
+	w := newWriter()
+	w.SawClash(noon.Add(-minTrip))
+	w.SawClash(noon)
+	w.Building()
+	w.Built(time.Second, true)
+	if s, signs := w.Sign(&Attempts{}, 2, true, noon); !signs || !s.Again {
+		t.Errorf("with a backlog, a first version signs %t with %+v", signs, s)
+	}
+	w.Saw(Signature{Writer: "b", Again: true}, noon)
+	w.Saw(Signature{Writer: "a", Again: true}, noon)
+	if took := w.Building(); took != time.Second {
+		t.Errorf("the last transaction took %v", took)
+	}
+	if _, signs := w.Sign(&Attempts{}, 2, true, noon); signs {
+		t.Error("another version ends the turn")
+	}
+	if wait := w.turnLeft(noon); wait != turnTrips*minTrip+2*time.Second {
+		t.Errorf("waits %v for the turn of a replica that builds, too", wait)
+	}
+}

@@ -182,10 +182,10 @@ type admission struct {
 // of different kinds or options take turns instead of cutting each other's groups short. Any order is right for calls
 // that are under way together. None starves, because skipped calls come first in the next group.
 //
-// If the table has an interval, calls wait for it here. A group that waited in the committer would leave out the calls
-// that arrive meanwhile, and these would wait for a second interval.
+// Calls wait here for the process's turn among replicas, and for the table's interval. A group that waited in the
+// committer would have read an old version. It would also leave out the calls that arrive meanwhile.
 func (q *Queue) newGroup() gather.Group[*call] {
-	if await := q.target.table.AwaitInterval; await != nil {
+	if await := q.target.table.AwaitTurn; await != nil {
 		await(2 * q.preparing) // being late would waste a part of each interval
 	}
 	g := &admission{apps: map[string]bool{}}

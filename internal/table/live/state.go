@@ -81,11 +81,11 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.table.Life, s.abort = context.WithCancel(host.Detach(ctx))
 	s.polls.Opened = s.table.Life
 	s.Lookups.Opened = s.table.Life
-	s.table.open, s.markClosed = context.WithCancel(context.Background())
+	s.table.open, s.markClosed = context.WithCancel(context.WithoutCancel(s.table.Life))
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
-	s.table.AwaitInterval = func(lead time.Duration) { committerOps.AwaitInterval(s.group, lead) }
+	s.table.AwaitTurn = func(lead time.Duration) { committerOps.AwaitTurn(s.group, lead) }
 	s.table.Validate = s.Validate
 	s.table.Warn = s.warn
 	s.table.Turns = line
@@ -128,6 +128,7 @@ func (s *State) commitOptions() conflict.GroupOptions {
 		o.DataFiles = s.rows.store
 	}
 	owner := opening.Owner{Line: s.table.Turns, Memory: s.memory, Restarted: s.files.Reset}
+	owner.Prefetch = func(read func(context.Context)) { s.table.Cleanups.Go(func() { read(s.table.open) }) }
 	committerOps.SetOwner(&o.CommitOptions, owner)
 	return o
 }

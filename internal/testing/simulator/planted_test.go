@@ -274,7 +274,7 @@ var bugsOfRates = []bug{
 	},
 	{
 		name: "rates: replicas go on offering changes of a hot row", file: "conflict/commit_rotation.go",
-		old: "if c.isClash(commit) {", new: "if false {",
+		old: "if c.isClash(commit) ||", new: "if false &&",
 	},
 	{
 		name: "rates: a writer makes no claim during a check", file: "conflict/commit_wait.go",
