@@ -1,29 +1,21 @@
 package main
 
 import (
-	"context"
-	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/testing/bucket"
-	"github.com/deltaskip/deltaskip/internal/testing/cputime"
-	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // TestReplicas measures in simulated time, so its rates don't depend on the machine.
 func TestReplicas(t *testing.T) {
 	simulate := func(replicas int, settling, length time.Duration) (rate float64, longest time.Duration) {
 		d := deployment{
-			load: load{callers: 12, replicas: replicas, hot: true},
-			open: engineRoute, shared: true, rows: 20_000, settling: settling, length: length,
+			load:  load{replicas: replicas, callers: 12, hot: true},
+			route: engineShared, rows: 20_000, settling: settling, length: length,
 		}
-		var m measurement
-		synctest.Test(t, func(t *testing.T) { m = d.measure(t) })
-		return m.merges / length.Seconds(), m.longest
+		m := d.simulate(t)
+		return m.period(0, length).served / length.Seconds(), m.longest()
 	}
 	alone, _ := simulate(1, 0, 2*time.Second)
 	if rate, longest := simulate(2, 5*time.Second, 5*time.Second); rate < alone/6 || longest > 10*time.Second {
@@ -31,81 +23,55 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
-// A load is callers who send their MERGEs through a load balancer, to the replicas of a service.
-type load struct {
-	callers, replicas int
-	hot               bool // each MERGE of every fourth caller has one id in common
-}
+// These bounds hold for three replicas with popular keys, 50 ms from their store, once they have settled.
+const (
+	maxMedianWait = 1.3 // seconds
+	maxTailWait   = 2.5 // seconds, for the 99th percentile
+	// minServed is the answers for each arrival. It is below 1 because the calls in flight vary by chance.
+	minServed = 0.9
+)
 
-// A deployment is a load on a table.
-type deployment struct {
-	load
-	open   route
-	shared bool // the table has shared versions
-	rows   int64
-	timing bucket.Timing
-
-	settling, length time.Duration
-}
-
-// A measurement covers the time after the replicas have settled.
-type measurement struct {
-	merges, requests float64
-	processor        time.Duration
-	longest          time.Duration // of all calls, also the earlier ones
-}
-
-// measure runs the load, and checks that the table has each visit once.
-func (d deployment) measure(t testing.TB) (m measurement) {
-	objects := new(bucket.Bucket)
-	near := createCounters(t, objects.Store(bucket.Line{}), d.rows, d.shared)
-	var calls, done, sent, requests atomic.Int64
-	countRequest := func(bucket.Op, string, int64) { requests.Add(1) }
-	var replicas []func(context.Context, visits) error
-	for i := range d.replicas {
-		line := bucket.Line{Trip: storetest.Trip, Timing: d.timing, Seed: uint64(i), Sent: countRequest}
-		count, end := d.open(t, objects.Connect(line))
-		defer end()
-		replicas = append(replicas, count)
+// TestReplicasKeepUpWithPopularKeys sends calls that don't wait for each other. With -v, it prints the figures.
+//
+// A seed doesn't fix the order of goroutines, so a single run may be lucky or unlucky. The test adds seeds until most
+// runs are within all bounds. It doesn't take their mean, which one slow start could dominate. Joiners that don't take
+// turns miss the 99th percentile in every run, by a factor of two or more.
+func TestReplicasKeepUpWithPopularKeys(t *testing.T) {
+	const maxSeeds = 7
+	minSeeds := allcases.Share(1, 2)
+	deployments := []deployment{
+		{route: engineShared, settling: 10 * time.Second, length: 15 * time.Second},
+		{route: engineOwn, settling: 10 * time.Second, length: 15 * time.Second},
+		{route: tableOwn, settling: 10 * time.Second, length: 10 * time.Second},
+		// Replicas remember a clash for 15 seconds. If they then returned to offers, they would stall twice here.
+		{route: tableShared, settling: 15 * time.Second, length: 25 * time.Second},
 	}
-	var over atomic.Bool
-	var mu sync.Mutex // guards m.longest
-	var all sync.WaitGroup
-	for caller := range d.callers {
-		all.Go(func() {
-			for !over.Load() {
-				more := d.draw(caller)
-				began := time.Now()
-				if err := replicas[int(calls.Add(1))%len(replicas)](t.Context(), more); err != nil {
-					t.Error(err)
+	for _, d := range allcases.Sample(2, deployments) {
+		d.load = load{replicas: 3, rate: 30, zipf: true}
+		d.rows = 2000
+		t.Run("route="+d.route.name, func(t *testing.T) {
+			good := 0
+			for runs := 1; runs <= maxSeeds; runs++ {
+				d.seed = allcases.Seed() + uint64(runs-1)
+				if d.keepsUp(t) {
+					good++
+				}
+				if t.Failed() || runs >= minSeeds && 2*good > runs {
 					return
 				}
-				done.Add(1)
-				sent.Add(int64(len(more)))
-				mu.Lock()
-				m.longest = max(m.longest, time.Since(began))
-				mu.Unlock()
 			}
+			t.Errorf("only %d of %d runs have served >= %v, p50 <= %v s and p99 <= %v s",
+				good, maxSeeds, minServed, maxMedianWait, maxTailWait)
 		})
 	}
-	time.Sleep(d.settling)
-	done.Store(0)
-	requests.Store(0)
-	used := cputime.Used()
-	time.Sleep(d.length)
-	m.merges = float64(done.Load())
-	m.requests = float64(requests.Load())
-	m.processor = cputime.Used() - used
-	over.Store(true)
-	all.Wait()
-	checkVisits(t, near, sent.Load())
-	return m
 }
 
-func (d deployment) draw(caller int) visits {
-	second := rand.N(d.rows)
-	if d.hot && caller%4 == 0 {
-		second = 0
-	}
-	return visits{rand.N(d.rows): 1, second: 1}
+// keepsUp simulates one run, logs its figures, and reports whether all are within their bounds.
+func (d deployment) keepsUp(t *testing.T) bool {
+	p := d.simulate(t).period(0, d.length)
+	served := p.served / float64(len(p.waits))
+	median := p.percentile(50)
+	tail := p.percentile(99)
+	t.Logf("seed %d: served %.2f of the arrivals, p50 %.2f s, p99 %.2f s", d.seed, served, median, tail)
+	return served >= minServed && median <= maxMedianWait && tail <= maxTailWait
 }

@@ -14,21 +14,33 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A route opens a table, and returns the calls that add visits and that wait for maintenance.
-type route func(testing.TB, logstore.Store) (count func(context.Context, visits) error, end func())
+// A route is a way to run MERGEs.
+type route struct {
+	name string
+	// open opens a table, and returns the calls that add visits and that wait for maintenance.
+	open   func(testing.TB, logstore.Store) (count func(context.Context, visits) error, end func())
+	shared bool // the table has shared versions
+}
+
+var (
+	tableOwn     = route{name: "table", open: openTable}
+	tableShared  = route{name: "table-shared", open: openTable, shared: true}
+	engineOwn    = route{name: "engine-own", open: openEngine}
+	engineShared = route{name: "engine", open: openEngine, shared: true} // the example's default
+)
 
 type counter struct {
 	ID     int64 `delta:"id"`
 	Visits int64 `delta:"visits"`
 }
 
-func engineRoute(b testing.TB, store logstore.Store) (func(context.Context, visits) error, func()) {
+func openEngine(b testing.TB, store logstore.Store) (func(context.Context, visits) error, func()) {
 	s, err := openService(b.Context(), store, memory.DefaultAllocator)
 	check(b, err)
 	return s.count, s.close
 }
 
-func tableRoute(b testing.TB, store logstore.Store) (func(context.Context, visits) error, func()) {
+func openTable(b testing.TB, store logstore.Store) (func(context.Context, visits) error, func()) {
 	table, err := deltaskip.Open(b.Context(), store, deltaskip.Options{})
 	check(b, err)
 	return func(ctx context.Context, more visits) error {
@@ -53,17 +65,6 @@ func countIn(ctx context.Context, tx *deltaskip.Tx, more visits) error {
 	defer batch.Release()
 	_, err := tx.Upsert(ctx, batch, "id")
 	return err
-}
-
-func checkVisits(b testing.TB, table *deltaskip.Table, sent int64) {
-	var stored int64
-	for c, err := range deltaskip.ScanRows[counter](b.Context(), table, deltaskip.Query{}) {
-		check(b, err)
-		stored += c.Visits - visitsBefore(c.ID)
-	}
-	if stored != sent {
-		b.Errorf("the table has %d of %d visits", stored, sent)
-	}
 }
 
 // createCounters makes a compacted table.
