@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // deleteJSON is the answer of deltaskip delete.
@@ -122,11 +120,7 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	zone, err := a.Location()
-	if err != nil {
-		return "", err
-	}
-	c, err := parseWhere(where, table, zone)
+	c, err := a.parseWhere(where, table)
 	if err != nil {
 		return "", err
 	}
@@ -140,7 +134,7 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 			"the statement in --where deletes from %s, which may not be table %s: if it is, give only the condition "+
 				"after WHERE", c.Target, t.Name)
 	}
-	bound, err := a.bindCertain(c, table, zone)
+	bound, err := a.bindCertain(c)
 	if err != nil {
 		return "", err
 	}
@@ -152,9 +146,9 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 
 // bindCertain binds the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
 // gave none.
-func (a *app) bindCertain(c *base.Condition, table *schema.Table, zone *time.Location) (*predicate.Predicate, error) {
-	a.warnOfQuotedNames(c.Expr, table)
-	bound, err := bindRows(c, table, zone)
+func (a *app) bindCertain(c *condition) (*predicate.Predicate, error) {
+	a.warnOfQuotedNames(c.Expr, c.table)
+	bound, err := c.bind()
 	if err == nil && a.Zone == "" && bound.NeedsZone() {
 		err = base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)
 	}

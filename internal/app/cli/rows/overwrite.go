@@ -125,22 +125,15 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 
 // replacedRows returns the predicate that a user gave. It refuses one that may mean other rows than the user thinks.
 func (a *app) replacedRows(table *schema.Table, where string) (string, predicate.Expr, error) {
-	zone, err := a.Location()
+	c, err := a.parsePredicate(where, table)
 	if err != nil {
 		return "", nil, err
-	}
-	c, err := parseWhere(where, table, zone)
-	if err != nil {
-		return "", nil, err
-	}
-	if c.Operation != "" {
-		return "", nil, base.Usagef("--where has the statement %s: give a predicate", c.Operation)
 	}
 	if predicate.ReadsClock(c.Expr) {
 		return "", nil, base.Usagef(
 			"--where depends on the current time, which changes during an overwrite: write the time")
 	}
-	_, err = a.bindCertain(c, table, zone)
+	_, err = a.bindCertain(c)
 	return c.Text, c.Expr, err
 }
 

@@ -109,18 +109,11 @@ func (a *app) rowsToRead(
 	if err != nil {
 		return "", t.Explain(err)
 	}
-	zone, err := a.Location()
+	c, err := a.parsePredicate(where, table)
 	if err != nil {
 		return "", err
 	}
-	c, err := parseWhere(where, table, zone)
-	if err != nil {
-		return "", err
-	}
-	if c.Operation != "" {
-		return "", base.Usagef("--where has the statement %s: give a predicate", c.Operation)
-	}
-	bound, err := bindRows(c, table, zone)
+	bound, err := c.bind()
 	if err != nil {
 		return "", err
 	}
@@ -143,19 +136,39 @@ func schemaAt(ctx context.Context, t *base.Writable, at deltalog.SnapshotOptions
 	return then.Table()
 }
 
+// A condition is the parsed flag --where, with the columns and the time zone that it refers to.
+type condition struct {
+	*base.Condition
+	table *schema.Table
+	zone  *time.Location
+}
+
 // parseWhere reads the flag --where of a command that works on rows.
-func parseWhere(where string, table *schema.Table, zone *time.Location) (*base.Condition, error) {
+func (a *app) parseWhere(where string, table *schema.Table) (*condition, error) {
+	zone, err := a.Location()
+	if err != nil {
+		return nil, err
+	}
 	c, err := base.ParseCondition(where, table, predicate.Env{Zone: zone})
 	if err != nil {
 		return nil, base.InputError{Err: fmt.Errorf("--where: %w", err)}
 	}
-	return c, nil
+	return &condition{Condition: c, table: table, zone: zone}, nil
 }
 
-// bindRows binds a result of parseWhere. It refuses a name in double quotes, which Spark SQL takes for a string.
-func bindRows(c *base.Condition, table *schema.Table, zone *time.Location) (bound *predicate.Predicate, err error) {
-	if err = predicate.CheckQuotes(c.Expr, table); err == nil {
-		bound, err = c.Bind(table, predicate.Env{Zone: zone})
+// parsePredicate is like parseWhere, but refuses a whole statement.
+func (a *app) parsePredicate(where string, table *schema.Table) (*condition, error) {
+	c, err := a.parseWhere(where, table)
+	if err == nil && c.Operation != "" {
+		return nil, base.Usagef("--where has the statement %s: give a predicate", c.Operation)
+	}
+	return c, err
+}
+
+// bind binds the predicate. It refuses a name in double quotes, which Spark SQL takes for a string.
+func (c *condition) bind() (bound *predicate.Predicate, err error) {
+	if err = predicate.CheckQuotes(c.Expr, c.table); err == nil {
+		bound, err = c.Bind(c.table, predicate.Env{Zone: c.zone})
 	}
 	if err != nil {
 		return nil, base.InputError{Err: fmt.Errorf("--where: %w", err)}

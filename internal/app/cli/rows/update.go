@@ -121,18 +121,11 @@ func (u *updating) checkedWhere() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	zone, err := u.Location()
+	c, err := u.parsePredicate(u.where, table)
 	if err != nil {
 		return "", err
 	}
-	c, err := parseWhere(u.where, table, zone)
-	if err != nil {
-		return "", err
-	}
-	if c.Operation != "" {
-		return "", base.Usagef("--where has the statement %s: give a predicate", c.Operation)
-	}
-	_, err = u.bindCertain(c, table, zone)
+	_, err = u.bindCertain(c)
 	return c.Text, err
 }
 
