@@ -61,15 +61,18 @@ const maxDepth = 2000
 // calls can grow exponentially.
 const maxNodes = 1 << 20
 
-func (b *binder) bindAll(list []Expr) ([]Expr, error) {
-	bound := make([]Expr, len(list))
+func (b *binder) bindAll(list []Expr) ([]Expr, error) { return mapExprs(list, b.bind) }
+
+// mapExprs returns the result of f for each expression, in a new slice. It stops at the first error.
+func mapExprs(list []Expr, f func(Expr) (Expr, error)) ([]Expr, error) {
+	out := make([]Expr, len(list))
 	for i, e := range list {
 		var err error
-		if bound[i], err = b.bind(e); err != nil {
+		if out[i], err = f(e); err != nil {
 			return nil, err
 		}
 	}
-	return bound, nil
+	return out, nil
 }
 
 func (b *binder) bind(e Expr) (Expr, error) {
@@ -203,12 +206,9 @@ func mayBeBoolean(x Expr) bool {
 
 // junction binds the operands of an AND or OR by means of bind, and casts them to boolean.
 func (b *binder) junction(args []Expr, operator string, bind func(Expr) (Expr, error)) ([]Expr, error) {
-	bound := make([]Expr, len(args))
-	for i, a := range args {
-		var err error
-		if bound[i], err = bind(a); err != nil {
-			return nil, err
-		}
+	bound, err := mapExprs(args, bind)
+	if err != nil {
+		return nil, err
 	}
 	for i, x := range bound {
 		beside := booleanType // from the third operand on, the left side is an AND or OR of the earlier operands

@@ -79,7 +79,7 @@ func (b *binder) sharpen(e Expr) (Expr, error) {
 		if sortedKeys(x) {
 			break
 		}
-		args, err := b.sharpenAll(x.Args)
+		args, err := mapExprs(x.Args, b.sharpen)
 		if err != nil {
 			return nil, err
 		}
@@ -91,17 +91,6 @@ func (b *binder) sharpen(e Expr) (Expr, error) {
 }
 
 func isNot(e Expr) bool { _, ok := e.(*Not); return ok }
-
-func (b *binder) sharpenAll(list []Expr) ([]Expr, error) {
-	out := make([]Expr, len(list))
-	for i, e := range list {
-		var err error
-		if out[i], err = b.sharpen(e); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
-}
 
 // truth evaluates a constant filter: 1 is TRUE, -1 is FALSE or NULL, and 0 means that the filter is not constant.
 func truth(e Expr) int {
@@ -159,7 +148,7 @@ func (b *binder) sharpenAnd(e *And) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if args, err = b.sharpenAll(args); err != nil {
+	if args, err = mapExprs(args, b.sharpen); err != nil {
 		return nil, err
 	}
 	out := conjunction(args)
