@@ -93,9 +93,9 @@ func (c *CommitInfo) InCommitTimestamp() *int64 { return c.int64("inCommitTimest
 func (c *CommitInfo) IsBlindAppend() *bool {
 	switch string(c.Get("isBlindAppend")) {
 	case "true":
-		return ptr(true)
+		return new(true)
 	case "false":
-		return ptr(false)
+		return new(false)
 	}
 	return nil
 }
@@ -151,5 +151,3 @@ func unquote(value []byte) (string, bool) {
 	s, err := jsonscan.Unquote(nil, value, 0, len(value))
 	return string(s), err == nil
 }
-
-func ptr[T any](v T) *T { return &v }

@@ -2,12 +2,12 @@ package colstats
 
 import (
 	"bytes"
-	"encoding/binary"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -70,7 +70,7 @@ func arePlainStrings(a arrow.Array) bool {
 		previous = offset
 	}
 	all := t.data[start:end]
-	if isASCII(all) {
+	if valuetext.IsASCII(all) {
 		return true
 	}
 	for _, offset := range t.offsets {
@@ -79,16 +79,4 @@ func arePlainStrings(a arrow.Array) bool {
 		}
 	}
 	return utf8.Valid(all) && !bytes.Contains(all, []byte("\uFFFD"))
-}
-
-func isASCII(b []byte) bool {
-	var all uint64
-	for ; len(b) > 32; b = b[32:] {
-		all |= binary.LittleEndian.Uint64(b) | binary.LittleEndian.Uint64(b[8:]) |
-			binary.LittleEndian.Uint64(b[16:]) | binary.LittleEndian.Uint64(b[24:])
-	}
-	for _, c := range b {
-		all |= uint64(c)
-	}
-	return all&0x8080_8080_8080_8080 == 0
 }

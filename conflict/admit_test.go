@@ -96,7 +96,7 @@ func TestBothWritersRefuseTheSameMistakes(t *testing.T) {
 		{"no partition value", []string{basicProtocol, partitionedBy(intColumn)}, []string{add("n")}, nil, "missing"},
 		{"a partition value of no column", plain, []string{addTo(`{"p":"1"}`)}, nil, "leave it out"},
 		{"a partition value that isn't UTF-8", plain, nil,
-			with(&action.Add{Path: "n", DataChange: true, PartitionValues: map[string]*string{"p": ptr("\xff")}}),
+			with(&action.Add{Path: "n", DataChange: true, PartitionValues: map[string]*string{"p": new("\xff")}}),
 			"UTF-8"},
 		{"a space in a path", plain, []string{add("new file")}, nil, "invalid file URI"},
 		{"a percent sign in a path", plain, []string{add("100%.parquet")}, nil, "invalid file URI"},
@@ -124,7 +124,7 @@ func TestBothWritersRefuseTheSameMistakes(t *testing.T) {
 		{"the row ids of the old file", trackedTable,
 			[]string{remove("f", idsFrom(10, 0)), add("n", stats(9), idsFrom(10, 0))}, nil, "has the row ids of f"},
 		{"a mark below a removed file", trackedTable, []string{remove("f", idsFrom(10, 0)), add("n", stats(9))},
-			func(txn *Transaction) { txn.RowIDHighWaterMark = ptr[int64](0) }, "beyond RowIDHighWaterMark"},
+			func(txn *Transaction) { txn.RowIDHighWaterMark = new(int64(0)) }, "beyond RowIDHighWaterMark"},
 		{"microseconds", stampedTable, []string{add("n")}, readAt(time.Now().UnixMicro()), "milliseconds"},
 		{"seconds", stampedTable, []string{add("n")}, readAt(time.Now().Unix()), "milliseconds"},
 		{"nanoseconds", stampedTable, []string{add("n")}, info("inCommitTimestamp", fmt.Sprint(time.Now().UnixNano())),
@@ -183,18 +183,18 @@ func TestANewFileMayHaveAVector(t *testing.T) {
 }
 
 func TestEngineAsksAgainForWhatAReusedTransactionLacks(t *testing.T) {
-	batch := &action.Txn{AppID: "a", Version: 2, After: ptr[int64](-1)}
+	batch := &action.Txn{AppID: "a", Version: 2, After: new(int64(-1))}
 	for _, tt := range []struct {
 		table  []string
 		extra  []action.Action
 		field  string
 		update func(*Transaction)
 	}{
-		{trackedTable, nil, "RowIDHighWaterMark", func(txn *Transaction) { txn.RowIDHighWaterMark = ptr[int64](19) }},
+		{trackedTable, nil, "RowIDHighWaterMark", func(txn *Transaction) { txn.RowIDHighWaterMark = new(int64(19)) }},
 		{trackedTable, nil, "RowIDHighWaterMark", func(txn *Transaction) { *txn.RowIDHighWaterMark += 5 }},
-		{stampedTable, nil, "ReadTimestamp", func(txn *Transaction) { txn.ReadTimestamp = ptr[int64](2000) }},
+		{stampedTable, nil, "ReadTimestamp", func(txn *Transaction) { txn.ReadTimestamp = new(int64(2000)) }},
 		{[]string{basicProtocol, table()}, []action.Action{batch}, "Txns", func(txn *Transaction) {
-			txn.Txns["a"], batch.After = &action.Txn{AppID: "a", Version: 1}, ptr[int64](1)
+			txn.Txns["a"], batch.After = &action.Txn{AppID: "a", Version: 1}, new(int64(1))
 		}},
 	} {
 		txn := newTwoWriters(t, tt.table...).begin(add("n", stats(1)))

@@ -123,7 +123,7 @@ func TestNoOtherChangeHidesBehindOneThatIsAdopted(t *testing.T) {
 		"the description":   func(m *action.Metadata) { m.Description = new("other") },
 		"the format":        func(m *action.Metadata) { m.Format.Provider = "orc" },
 		"the partitioning":  func(m *action.Metadata) { m.PartitionColumns = []string{"id"} },
-		"the creation time": func(m *action.Metadata) { m.CreatedTime = ptr[int64](1) },
+		"the creation time": func(m *action.Metadata) { m.CreatedTime = new(int64(1)) },
 		"a property":        func(m *action.Metadata) { put(&m.Configuration, "x", "1") },
 	}
 	for name, change := range harmless {

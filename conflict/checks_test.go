@@ -185,7 +185,7 @@ func TestLostCreation(t *testing.T) {
 
 // Invariant 5.
 func TestRebasingLeavesTheTransactionAlone(t *testing.T) {
-	r := race{protocol: rowTracking, mark: ptr(int64(99)),
+	r := race{protocol: rowTracking, mark: new(int64(99)),
 		table: table("delta.enableInCommitTimestamps=true", "delta.isolationLevel=WriteSerializable"),
 		loser: []string{
 			`{"commitInfo":{"inCommitTimestamp":5,"tags":{"a":"b"}}}`, add("a", stats(5), `"baseRowId":100`),

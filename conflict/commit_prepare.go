@@ -189,7 +189,7 @@ func (c *Committer) timestampAt(ctx context.Context, txn *Transaction) (*int64, 
 	case err != nil:
 		return nil, errtext.Errorf("conflict: reading the in-commit timestamp of version %d: %w", txn.ReadVersion, err)
 	}
-	return ptr(commit.Timestamp()), nil
+	return new(commit.Timestamp()), nil
 }
 
 // longAgo is the age of a version from which the commits after it have probably been cleaned up.

@@ -333,7 +333,7 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 	case errors.As(err, &gap) && gap.CleanedUp:
 		// The versions that are left can only prove that it was committed.
 		s, err := FindTransaction(ctx, c.log, txnID,
-			FindOptions{From: offer.from, To: ptr(offer.last()), Workers: maxFollowed})
+			FindOptions{From: offer.from, To: new(offer.last()), Workers: maxFollowed})
 		if err != nil {
 			return StillOpen, err
 		}

@@ -408,7 +408,7 @@ func TestTheTimeOfACommitAloneProvesNothing(t *testing.T) {
 			s.others(t, 4)
 			if !byHand {
 				var err error
-				if txn, err = txnAt(t.Context(), s.Mem, ptr(int64(0))); err != nil {
+				if txn, err = txnAt(t.Context(), s.Mem, new(int64(0))); err != nil {
 					t.Fatal(err)
 				}
 			} else {

@@ -161,7 +161,7 @@ func newOneFileTable(t *testing.T, properties ...string) oneFileTable {
 		ids = append(ids, id)
 	}
 	m.file = m.rowTable.file(uuid.NewString()+".parquet", ids...)
-	m.file.BaseRowID, m.file.DefaultRowCommitVersion = ptr(int64(0)), ptr(int64(0))
+	m.file.BaseRowID, m.file.DefaultRowCommitVersion = new(int64(0)), new(int64(0))
 	m.store = tableWith(t, m.store, listing("deletionVectors", "deletionVectors rowTracking domainMetadata"),
 		table(append(properties, propDeletionVectors+"=true")...), mark(99), text([]action.Action{m.file}))
 	return m

@@ -28,7 +28,7 @@ func TestResumeGivesTheAnswerOfCheck(t *testing.T) {
 	cleared := mustBeClear(t)
 	txn := race{
 		protocol: listing("", "rowTracking domainMetadata inCommitTimestamp"),
-		table:    table(propInCommitTimestamps + "=true"), mark: ptr[int64](9),
+		table:    table(propInCommitTimestamps + "=true"), mark: new(int64(9)),
 		loser: []string{
 			`{"commitInfo":{"timestamp":1,"inCommitTimestamp":1}}`, add("a", stats(5)), add("b", stats(2)),
 		},

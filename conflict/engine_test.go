@@ -419,7 +419,7 @@ func TestEngineFollowsWinnersThatAlterTheTable(t *testing.T) {
 func TestEngineReturnsTheNextCommit(t *testing.T) {
 	protocol := strings.Replace(rowTracking, `"appendOnly"`, `"appendOnly","inCommitTimestamp"`, 1)
 	txn := race{
-		protocol: protocol, table: table(propInCommitTimestamps + "=true"), mark: ptr[int64](9),
+		protocol: protocol, table: table(propInCommitTimestamps + "=true"), mark: new(int64(9)),
 		loser: []string{add("n", stats(5))},
 	}.transaction(t)
 	future := time.Now().Add(time.Hour).UnixMilli()
@@ -460,7 +460,7 @@ func TestReadsAloneAreCheckedWithInCommitTimestamps(t *testing.T) {
 	if r.Outcome != Clear {
 		t.Errorf("a Checker: %s, %v", r.Outcome, err)
 	}
-	txn.ReadTimestamp = ptr[int64](9000000000000)
+	txn.ReadTimestamp = new(int64(9000000000000))
 	for _, winners := range [][]*Winner{nil, {mustParseWinner(t, 2, lines...)}} {
 		r, err := Check(t.Context(), txn, winners...)
 		if !bytes.Contains(r.Commit(), []byte(`"inCommitTimestamp":9000000000001`)) {
@@ -514,7 +514,7 @@ func TestEngineCreatesATable(t *testing.T) {
 
 func TestEngineUpholdsTheConditionOfABatch(t *testing.T) {
 	txn := race{}.transaction(t)
-	txn.Actions = []action.Action{&action.Txn{AppID: "a", Version: 20, After: ptr[int64](10)}}
+	txn.Actions = []action.Action{&action.Txn{AppID: "a", Version: 20, After: new(int64(10))}}
 	at := func(version int64) map[string]*action.Txn { return map[string]*action.Txn{"a": {Version: version}} }
 	for _, tt := range []struct {
 		batches      map[string]*action.Txn

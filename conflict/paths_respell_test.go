@@ -91,7 +91,7 @@ func TestAFileIsAddedAgainAsTheLogSpellsIt(t *testing.T) {
 // A backfill must give row ids to the files that a winner left in the table. It adopts ids only from adds that replay
 // treats as of the same file.
 func TestRowIDsGoByTheLogsSpelling(t *testing.T) {
-	theirs := &action.Add{Path: escaped, BaseRowID: ptr(int64(7))}
+	theirs := &action.Add{Path: escaped, BaseRowID: new(int64(7))}
 	c := &candidate{actions: []action.Action{&action.Add{Path: plain}, &action.Add{Path: escaped}}, read: readState{
 		adds:  fileMap[action.Add]{onlyFile: dataFileOf(plain), only: &action.Add{Path: plain}},
 		files: map[dataFile]*ReadFile{dataFileOf(plain): {Path: plain}},

@@ -104,11 +104,11 @@ func (t *candidate) commit() []action.Action {
 		if add, ok := a.(*action.Add); ok {
 			base, version := add.BaseRowID, add.DefaultRowCommitVersion
 			if base == nil {
-				base = ptr(mark + 1)
+				base = new(mark + 1)
 				mark += t.records[add.Path]
 			}
 			if version == nil {
-				version = ptr(t.next)
+				version = new(t.next)
 			}
 			a = withRowIDs(add, base, version)
 		}
@@ -366,5 +366,3 @@ func setTag(info *action.CommitInfo, name, value string) {
 	tags = append(jsonscan.Quote(tags, name), ':')
 	info.Set("tags", append(jsonscan.Quote(tags, value), '}'))
 }
-
-func ptr[T any](v T) *T { return &v }

@@ -16,8 +16,8 @@ func TestNewRowsGetTheNextIDsWhateverTheCallerGave(t *testing.T) {
 		mustParseWinner(t, 2, mark(24), add("v", stats(5), idsFrom(20, 2))),
 		mustParseWinner(t, 3, mark(29), add("w", stats(5), idsFrom(25, 3))),
 	}
-	for _, base := range []*int64{nil, ptr[int64](readMark + 1), ptr[int64](99)} {
-		for _, version := range []*int64{nil, ptr[int64](2), ptr[int64](9)} {
+	for _, base := range []*int64{nil, new(int64(readMark + 1)), new(int64(99))} {
+		for _, version := range []*int64{nil, new(int64(2)), new(int64(9))} {
 			for lost := range len(winners) + 1 {
 				txn := trackingRace(readMark, add("n", stats(3))).transaction(t)
 				given := first[*action.Add](txn.Actions)

@@ -40,7 +40,7 @@ func TestATimestampFromTheLogIsFollowedInAnyUnit(t *testing.T) {
 	const micros int64 = 1e15
 	r := race{protocol: timestamps, table: table(propInCommitTimestamps + "=true"), loser: []string{add("n")}}
 	txn := r.transaction(t)
-	txn.ReadTimestamp = ptr(micros)
+	txn.ReadTimestamp = new(micros)
 	// As ReadFrom does.
 	txn.head = &deltalog.Head{Version: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata}
 	txn.filledTimestamp = filledWith(txn.ReadTimestamp)

@@ -143,9 +143,9 @@ func TestMarksOnAFileThatIsAddedTwiceAreNotMerged(t *testing.T) {
 func TestRowLevelRewritesTheFilesEntry(t *testing.T) {
 	r := newRowTable(t)
 	f := ten(r, "f")
-	f.BaseRowID, f.DefaultRowCommitVersion = ptr(int64(100)), ptr(int64(1))
+	f.BaseRowID, f.DefaultRowCommitVersion = new(int64(100)), new(int64(1))
 	theirs := r.without(f, 1)
-	theirs.BaseRowID, theirs.DefaultRowCommitVersion = ptr(int64(200)), ptr(int64(2))
+	theirs.BaseRowID, theirs.DefaultRowCommitVersion = new(int64(200)), new(int64(2))
 	r.commit(infoOf("DELETE"), marking(f, theirs)...)
 	mine := r.without(f, 5)
 	mine.Stats = f.Stats // tight bounds, for the rows that the loser left

@@ -70,7 +70,7 @@ func (r *rowTable) without(a *action.Add, positions ...int64) *action.Add {
 // gone returns the remove of a file in the state that an add describes.
 func gone(a *action.Add) *action.Remove {
 	return &action.Remove{
-		Path: a.Path, DataChange: a.DataChange, PartitionValues: a.PartitionValues, ExtendedFileMetadata: ptr(true),
+		Path: a.Path, DataChange: a.DataChange, PartitionValues: a.PartitionValues, ExtendedFileMetadata: new(true),
 		Size:           &a.Size,
 		DeletionVector: a.DeletionVector, BaseRowID: a.BaseRowID, DefaultRowCommitVersion: a.DefaultRowCommitVersion,
 	}
@@ -115,7 +115,7 @@ func (r *rowTable) commit(info *action.CommitInfo, actions ...action.Action) {
 func (r *rowTable) txn(operation string, reads []string, actions ...action.Action) *Transaction {
 	r.t.Helper()
 	txn := race{protocol: vectorProtocol, table: table(propDeletionVectors + "=true")}.transaction(r.t)
-	txn.CommitInfo, txn.Actions, txn.ReadTimestamp = infoOf(operation), actions, ptr(time.Now().UnixMilli())
+	txn.CommitInfo, txn.Actions, txn.ReadTimestamp = infoOf(operation), actions, new(time.Now().UnixMilli())
 	// As ReadFrom does.
 	txn.head = &deltalog.Head{
 		Version: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata, NewestAt: time.Now(),

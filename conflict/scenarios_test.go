@@ -142,7 +142,7 @@ func parseScenario(t testing.TB, input string, level Level) race {
 		case verb == "protocol":
 			r.protocol = parseLine(t, columns, verb, rest)
 		case verb == "highest":
-			r.mark = ptr(int64(highestRowID(t, rest)))
+			r.mark = new(int64(highestRowID(t, rest)))
 		case verb == "metadata":
 			r.table = columns.line(rest)
 			continue

@@ -42,7 +42,7 @@ func (r *rowTable) snapshotOf(files ...action.Action) (*deltalog.Snapshot, *Tran
 func TestSelectFiles(t *testing.T) {
 	r := newRowTable(t)
 	low, high, unknown := r.without(r.file("low", 1, 2, 3), 0), r.file("high", 100, 101), newFile("unknown")
-	low.BaseRowID, low.Tags = ptr(int64(7)), map[string]*string{"kept": ptr("yes")}
+	low.BaseRowID, low.Tags = new(int64(7)), map[string]*string{"kept": new("yes")}
 	s, txn := r.snapshotOf(low, high, unknown)
 	files, err := txn.SelectFiles(t.Context(), s, Read{SQL: "id < 5"})
 	if err != nil || len(files) != 2 {
@@ -167,7 +167,7 @@ func TestHintForAMarkedFileThatWasOnlyRead(t *testing.T) {
 func TestMarkRows(t *testing.T) {
 	r := newRowTable(t)
 	whole := r.file("f", 10, 11, 12, 13)
-	whole.BaseRowID, whole.DefaultRowCommitVersion = ptr(int64(40)), ptr(int64(1))
+	whole.BaseRowID, whole.DefaultRowCommitVersion = new(int64(40)), new(int64(1))
 	whole.DataChange = false // as a compaction leaves it
 	marked := r.without(whole, 0)
 	for _, tt := range []struct {

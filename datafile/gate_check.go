@@ -2,7 +2,6 @@ package datafile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 	"unicode/utf8"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/parquet/variant"
 
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/variants"
 	"github.com/deltaskip/deltaskip/schema"
@@ -124,7 +124,7 @@ func checkPrecision(a *array.Decimal128, t schema.Type) *RowError {
 
 // checkStrings checks that strings are UTF-8, and that they have at most maxLength characters unless that is 0.
 func checkStrings(a *array.String, maxLength int) *RowError {
-	if a.Len() == 0 || maxLength == 0 && isASCII(a.ValueBytes()) {
+	if a.Len() == 0 || maxLength == 0 && valuetext.IsASCII(a.ValueBytes()) {
 		return nil
 	}
 	for i := range a.Len() {
@@ -138,18 +138,6 @@ func checkStrings(a *array.String, maxLength int) *RowError {
 		}
 	}
 	return nil
-}
-
-func isASCII(b []byte) bool {
-	var all uint64
-	for ; len(b) >= 32; b = b[32:] {
-		all |= binary.LittleEndian.Uint64(b) | binary.LittleEndian.Uint64(b[8:])
-		all |= binary.LittleEndian.Uint64(b[16:]) | binary.LittleEndian.Uint64(b[24:])
-	}
-	for _, c := range b {
-		all |= uint64(c)
-	}
-	return all&0x8080808080808080 == 0
 }
 
 // checkVariants checks the encoding of variants. Other readers fail on a whole query if one value is malformed.

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -57,7 +58,7 @@ func checkPartition(a arrow.Array, c *schema.Column) *RowError {
 		return nil
 	}
 	offsets, all := texts.ValueOffsets(), texts.ValueBytes()
-	harmless := isASCII(all) && bytes.IndexByte(all, 0) < 0
+	harmless := valuetext.IsASCII(all) && bytes.IndexByte(all, 0) < 0
 	short := int32(maxFolderName-len(escapeName(c.Physical[0]))-1) / 3 // fits even if every byte is escaped
 	var checked []byte
 	for i := range a.Len() {

@@ -129,13 +129,7 @@ func logicalNames(t *schema.Table, physical [][]string) (names []string) {
 }
 
 // sqlName returns the path of a column in SQL.
-func sqlName(path []string) string {
-	quoted := make([]string, len(path))
-	for i, name := range path {
-		quoted[i] = schema.QuoteName(name)
-	}
-	return strings.Join(quoted, ".")
-}
+func sqlName(path []string) string { return (&schema.Column{Path: path}).String() }
 
 // loggedName returns the path of a column as Spark logs it, with quotes only around names that have a dot.
 func loggedName(path []string) string {

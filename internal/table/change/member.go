@@ -295,15 +295,15 @@ func (r *request) withoutInstructions(table *schema.Table) arrow.RecordBatch {
 		r.batch.Retain()
 		return r.batch
 	}
-	return withoutColumns(r.batch, func(_ int, name string) bool {
+	return WithoutColumns(r.batch, func(_ int, name string) bool {
 		is := func(option string) bool { return option != "" && strings.EqualFold(name, option) }
 		_, unknown := table.Lookup(name)
 		return is(r.o.Deleted) || is(r.o.Unchanged) || is(r.o.OrderBy) && unknown != nil
 	})
 }
 
-// withoutColumns returns a batch without some of its columns. The caller releases the result.
-func withoutColumns(batch arrow.RecordBatch, leftOut func(c int, name string) bool) arrow.RecordBatch {
+// WithoutColumns returns a batch without some of its columns. The caller releases the result.
+func WithoutColumns(batch arrow.RecordBatch, leftOut func(c int, name string) bool) arrow.RecordBatch {
 	var fields []arrow.Field
 	var columns []arrow.Array
 	for c, f := range batch.Schema().Fields() {

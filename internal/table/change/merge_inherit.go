@@ -234,7 +234,7 @@ func (m *member) finish(o *outcome, steps []int32, rows arrow.RecordBatch) (arro
 			}
 		}
 	}
-	given := withoutColumns(rows, func(c int, _ string) bool { return slices.Contains(m.computed, c) })
+	given := WithoutColumns(rows, func(c int, _ string) bool { return slices.Contains(m.computed, c) })
 	defer given.Release()
 	finished, err := table.Conform(given, m.merge.mem)
 	if bad, ok := errors.AsType[*datafile.RowError](err); ok && bad.Row >= 0 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -177,10 +176,5 @@ func (r *oldRow) outermost(c *schema.Column) arrow.Array {
 	return nil // a void column
 }
 
-func sqlName(path []string) string {
-	quoted := make([]string, len(path))
-	for i, name := range path {
-		quoted[i] = schema.QuoteName(name)
-	}
-	return strings.Join(quoted, ".")
-}
+// sqlName returns the path of a column in SQL.
+func sqlName(path []string) string { return (&schema.Column{Path: path}).String() }

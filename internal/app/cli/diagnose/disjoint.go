@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -184,7 +185,7 @@ func (d *DisjointJSON) compare(ctx context.Context, t *table, reads []*predicate
 			if err := ctx.Err(); err != nil { // the pairs of one batch can take minutes
 				return err
 			}
-			d.Predicates[i].Files += ones(in)
+			d.Predicates[i].Files += int64(bitset.Count(in))
 			for j, also := range survivors[:i] {
 				if err := meet(met, [2]int{j, i}, also, in, b); err != nil {
 					return err
@@ -235,13 +236,6 @@ func apartByPartition(ctx context.Context, t *table, program *vectorized.Program
 		}
 	}
 	return true, nil
-}
-
-func ones(words []uint64) (n int64) {
-	for _, w := range words {
-		n += int64(bits.OnesCount64(w))
-	}
-	return n
 }
 
 // meet counts the files of a batch that are in both a and b.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
@@ -19,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -251,13 +251,7 @@ func rulesOf(m *action.Metadata) live.Definition {
 
 // columnsOf returns the named columns of a batch. The caller releases the result.
 func columnsOf(batch arrow.RecordBatch, names []string) arrow.RecordBatch {
-	var fields []arrow.Field
-	var arrays []arrow.Array
-	for i, f := range batch.Schema().Fields() {
-		if slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, f.Name) }) {
-			fields = append(fields, f)
-			arrays = append(arrays, batch.Column(i))
-		}
-	}
-	return array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, batch.NumRows())
+	return change.WithoutColumns(batch, func(_ int, column string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, column) })
+	})
 }
