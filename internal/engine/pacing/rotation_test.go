@@ -122,14 +122,15 @@ func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
 	w := newWriter()
 	w.SawClash(noon.Add(-minTrip))
 	w.SawClash(noon)
-	w.Building()
-	w.Built(time.Second, true)
+	w.HoldTurn()
+	w.Built(time.Hour) // counts as a second
+	w.ReleaseTurn(true)
 	if s, signs := w.Sign(&Attempts{}, 2, true, noon); !signs || !s.Again {
 		t.Errorf("with a backlog, a first version signs %t with %+v", signs, s)
 	}
 	w.Saw(Signature{Writer: "b", Again: true}, noon)
 	w.Saw(Signature{Writer: "a", Again: true}, noon)
-	if took := w.Building(); took != time.Second {
+	if took := w.HoldTurn(); took != time.Second {
 		t.Errorf("the last transaction took %v", took)
 	}
 	if _, signs := w.Sign(&Attempts{}, 2, true, noon); signs {
@@ -137,5 +138,20 @@ func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
 	}
 	if wait := w.turnLeft(noon); wait != turnTrips*minTrip+2*time.Second {
 		t.Errorf("waits %v for the turn of a replica that builds, too", wait)
+	}
+}
+
+func TestASignerKeepsItsPlaceIfGroupsAreEqualByChance(t *testing.T) {
+	w := newWriter()
+	for i, want := range []bool{true, true, true, false} {
+		a := &Attempts{Began: noon}
+		w.Saw(Signature{Writer: "b", Again: true}, noon)
+		w.ReleaseTurn(true)
+		s, _ := w.Sign(a, 40, false, noon)
+		if s.Again != want {
+			t.Errorf("version %d asks for another turn: %t", i, s.Again)
+		}
+		w.Saw(s, noon)
+		w.Won(a, noon)
 	}
 }
