@@ -35,16 +35,13 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 	if l == nil {
 		return nil
 	}
-	l.mu.Lock()
-	yields := l.yields
-	l.mu.Unlock()
-	if yields {
+	if l.yields.Load() {
 		l.Yield(ctx, b)
 	}
 	l.yieldToOwn(ctx, b)
+	l.yields.CompareAndSwap(true, ctx.Err() != nil)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.yields = l.yields && ctx.Err() != nil
 	return l.newClaim(rowsPrefix, claimLease)
 }
 

@@ -94,6 +94,7 @@ func TestOnlyRepeatedClashesCount(t *testing.T) {
 		{name: "the signer has lost to this writer before", signed: true, gap: time.Hour, want: true},
 	} {
 		w := newWriter()
+		w.Lost(&Attempts{}, noon)
 		w.SawClash(noon.Add(-tt.gap))
 		if tt.signed {
 			w.Saw(Signature{Writer: "b", Again: true}, noon.Add(-minTrip))
@@ -146,6 +147,7 @@ func TestASignerKeepsItsPlaceIfGroupsAreEqualByChance(t *testing.T) {
 	for i, want := range []bool{true, true, true, false} {
 		a := &Attempts{Began: noon}
 		w.Saw(Signature{Writer: "b", Again: true}, noon)
+		w.HoldTurn()
 		w.ReleaseTurn(true)
 		s, _ := w.Sign(a, 40, false, noon)
 		if s.Again != want {

@@ -29,7 +29,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
 
-const joinedTrip = 50 * time.Millisecond
+const (
+	joinedTrip = 50 * time.Millisecond
+	bookEngine = "simulator"
+)
 
 // A guestBook is a table with one file for each key. The file's name lists the calls that have changed the key, so the
 // table shows each call that was lost or applied twice.
@@ -48,6 +51,7 @@ type entry struct {
 	keys   []int
 	bad    error // of Build
 	panics bool
+	slow   bool // see delayCalls
 	err    error
 }
 
@@ -121,7 +125,7 @@ func signBook(ctx context.Context, index *conflict.Index, entries []*entry) (*co
 		add := &action.Add{Path: name, Size: 1, DataChange: dataChange, Stats: fmt.Sprintf(stats, key)}
 		txn.Actions = append(txn.Actions, add)
 	}
-	txn.Describe("MERGE", "simulator")
+	txn.Describe("MERGE", bookEngine)
 	return txn, nil
 }
 

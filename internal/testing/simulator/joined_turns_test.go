@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	popularKey = 0
+	popularKey  = 0
+	sparkEngine = "Apache-Spark/4.0.0 Delta-Lake/4.0.0"
 	// settling is how long replicas that start together may need to find their turns.
 	settling = 12 * time.Second
 )
@@ -81,6 +82,10 @@ func (s *joinedService) serve(length time.Duration, popular float64) (sent []*en
 
 func (s *joinedService) newKey() int { return 1 + len(s.entries) }
 
+func withFreeKeys(entries []*entry) []*entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return e.keys[0] == popularKey })
+}
+
 // longestWait waits for all answers, and returns the longest wait of some calls, which must have succeeded.
 func (s *joinedService) longestWait(entries []*entry) (longest time.Duration) {
 	s.running.Wait()
@@ -129,7 +134,7 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 				if tt.trouble == bad {
 					troubled.bad = errBadOrder
 				} else {
-					hangOn(s.replicas[0], troubled, retry.Machine.Sleep)
+					hangBefore(s.replicas[0], troubled)
 				}
 				s.serve(settling, 0.5)
 				troubled.keys = []int{s.newKey()}
@@ -151,12 +156,12 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 	}
 }
 
-// hangOn makes each Build with a call take a minute.
-func hangOn(j *conflict.Joiner[int, *entry], slow *entry, sleep func(context.Context, time.Duration) error) {
+// hangBefore makes each Build with a call wait for a minute before it reads.
+func hangBefore(j *conflict.Joiner[int, *entry], slow *entry) {
 	build := j.Build
 	j.Build = func(ctx context.Context, entries []*entry) (*conflict.Transaction, error) {
 		if slices.Contains(entries, slow) {
-			if err := sleep(ctx, time.Minute); err != nil {
+			if err := retry.Machine.Sleep(ctx, time.Minute); err != nil {
 				return nil, err
 			}
 		}
@@ -164,18 +169,57 @@ func hangOn(j *conflict.Joiner[int, *entry], slow *entry, sleep func(context.Con
 	}
 }
 
+// delayCalls makes each Build take longer if it has a slow call. The delay follows its reads.
+func delayCalls(j *conflict.Joiner[int, *entry], delay func(context.Context) error) {
+	build := j.Build
+	j.Build = func(ctx context.Context, entries []*entry) (*conflict.Transaction, error) {
+		txn, err := build(ctx, entries)
+		if err == nil && slices.ContainsFunc(entries, func(e *entry) bool { return e.slow }) {
+			err = delay(ctx)
+		}
+		return txn, err
+	}
+}
+
+// Each slow call makes its turn overdue. The limit of a Build must not grow with their number.
+func TestSlowCallsDoNotAddUp(t *testing.T) {
+	boundMedian(t, 9*time.Second, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, 20*time.Second) })
+		s.serve(settling, 0.5)
+		var sent []*entry
+		for range 15 {
+			s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
+			sent = append(sent, s.serve(2*time.Second, 0.5)...)
+		}
+		return s.longestWait(withFreeKeys(sent))
+	})
+}
+
+// Such a call can only commit while all replicas wait for its claim. That must take them one Build, and not two.
+func TestASlowCallWithThePopularKeyNeedsOneClaim(t *testing.T) {
+	const slow = 10 * time.Second
+	boundMedian(t, 3*slow/2+time.Second, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
+		s.serve(settling, 0.5)
+		s.start(0, &entry{keys: []int{popularKey}, slow: true})
+		longest := s.longestWait(withFreeKeys(s.serve(4*slow, 0.5)))
+		s.verify(s.entries)
+		return longest
+	})
+}
+
 // The calls of that Build can't be given to another one. Later calls with other keys must go on.
 func TestABuildThatIgnoresItsContextHoldsUpNoLaterCall(t *testing.T) {
 	boundMedian(t, 3*time.Second, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
-		slow := &entry{}
-		hangOn(s.replicas[0], slow, func(_ context.Context, d time.Duration) error {
-			time.Sleep(d)
+		delayCalls(s.replicas[0], func(context.Context) error {
+			time.Sleep(time.Minute)
 			return nil
 		})
 		s.serve(settling, 0.5)
-		slow.keys = []int{s.newKey()}
-		s.start(0, slow)
+		s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
 		s.serve(2*time.Second, 0.5)
 		longest := s.longestWait(s.serve(5*time.Second, 0))
 		s.verify(s.entries)
@@ -193,6 +237,50 @@ func TestTurnsAdaptToSlowBuilds(t *testing.T) {
 		s.verify(s.entries)
 		return longest
 	})
+}
+
+// The first transaction that is built must not end the turn of the other one.
+func TestTwoJoinersShareTheirTurns(t *testing.T) {
+	boundMedian(t, 4500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		processes := len(s.replicas)
+		for _, j := range s.replicas {
+			second := &conflict.Joiner[int, *entry]{Committer: j.Committer, Build: j.Build}
+			delayCalls(second, func(ctx context.Context) error { return retry.Machine.Sleep(ctx, joinedTrip) })
+			s.replicas = append(s.replicas, second)
+		}
+		const gap = 50 * time.Millisecond
+		for i := range int(2 * settling / gap) {
+			joiner := i % len(s.replicas)
+			s.start(joiner, &entry{keys: []int{joiner / processes}, slow: true})
+			time.Sleep(gap)
+		}
+		return s.longestWait(s.entries[settling/gap:])
+	})
+}
+
+// A call fails alone, and a slow one is next. No further call arrives that would take the others with it.
+func TestNoCallStaysBehindASlowOneAfterAnError(t *testing.T) {
+	boundMedian(t, 4*time.Second, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		bad := &entry{keys: []int{-1}, bad: errBadOrder}
+		slow := &entry{keys: []int{-2}}
+		hangBefore(s.replicas[0], slow)
+		s.longestWait(s.serve(settling, 0.5))
+		s.start(0, bad)
+		for !s.isBuilt(bad) {
+			time.Sleep(time.Millisecond)
+		}
+		s.start(0, slow)
+		synctest.Wait()
+		return s.longestWait([]*entry{s.start(0, &entry{keys: []int{-3}})})
+	})
+}
+
+func (b *guestBook) isBuilt(e *entry) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.builds, func(entries []*entry) bool { return slices.Contains(entries, e) })
 }
 
 // Calls without keys are committed at once. Their versions must not use up the turn of the other calls.
@@ -232,35 +320,84 @@ func TestJoinersOfferOnlyWhileNoKeyIsPopular(t *testing.T) {
 	})
 }
 
-func TestLossesToAnotherEngineJoinNoUnrelatedCalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newJoinedService(t, false, *seedFlag, 4*joinedTrip)
-		s.replicas = s.replicas[:1]
-		engine := s.open(bucket.Line{}, 0).Committer
-		for range 10 {
-			s.serve(300*time.Millisecond, 0.5)
-			txn, err := signBook(t.Context(), engine.Index(), []*entry{{keys: []int{popularKey}}})
-			if err != nil {
-				t.Fatal(err)
+// changeKey commits a change of a key under the name of an engine, unless that conflicts.
+func changeKey(t *testing.T, committer *conflict.GroupCommitter, key int, engine string) {
+	txn, err := signBook(t.Context(), committer.Index(), []*entry{{keys: []int{key}}})
+	if err == nil {
+		txn.Describe("MERGE", engine)
+		txn.OwnVersion = true
+		_, err = committer.Commit(t.Context(), txn)
+	}
+	if err != nil && !errors.Is(err, conflict.ErrConflict) {
+		t.Error(err)
+	}
+}
+
+func TestLossesToNoReplicaJoinNoUnrelatedCalls(t *testing.T) {
+	for _, engine := range []string{sparkEngine, bookEngine} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newJoinedService(t, false, *seedFlag, 4*joinedTrip)
+			s.replicas = s.replicas[:1]
+			winner := s.replicas[0].Committer // the process loses to itself
+			if engine == sparkEngine {
+				winner = s.open(bucket.Line{}, 0).Committer
 			}
-			txn.Describe("MERGE", "Apache-Spark/4.0.0 Delta-Lake/4.0.0")
-			txn.OwnVersion = true
-			if _, err := engine.Commit(t.Context(), txn); err != nil && !errors.Is(err, conflict.ErrConflict) {
-				t.Fatal(err)
+			for range 10 {
+				s.serve(300*time.Millisecond, 0.5)
+				changeKey(t, winner, popularKey, engine)
 			}
-		}
-		s.longestWait(s.entries)
-		built := 0
-		for _, calls := range s.builds {
-			built += len(calls)
-			if len(calls) > 1 && slices.ContainsFunc(calls, func(e *entry) bool { return e.keys[0] != popularKey }) {
-				t.Errorf("a call with a free key was joined with %d others", len(calls)-1)
+			s.longestWait(s.entries)
+			built := 0
+			for _, calls := range s.builds {
+				built += len(calls)
+				if len(calls) > 1 && len(withFreeKeys(calls)) > 0 {
+					t.Errorf("%s: a call with a free key was joined with %d others", engine, len(calls)-1)
+				}
 			}
-		}
-		if built == len(s.entries) {
-			t.Error("no call has lost")
-		}
-	})
+			if built == len(s.entries) {
+				t.Errorf("%s: no call has lost", engine)
+			}
+		})
+	}
+}
+
+// Any call may lose or be slow, so groups are united, scattered and united again in all orders.
+func TestJoinedCallsSurviveLossesAndSlowBuilds(t *testing.T) {
+	delays := []int{10, 50, 50, 200, 1500, 2800}
+	for i := range uint64(max(*runsFlag, allcases.Share(20, 100))) {
+		synctest.Test(t, func(t *testing.T) {
+			b := newGuestBook(t, false)
+			j := b.open(bucket.Line{Trip: 5 * time.Millisecond}, 0)
+			rival := b.open(bucket.Line{}, 0).Committer
+			random := rand.New(rand.NewPCG(*seedFlag+i, 0))
+			var mu sync.Mutex // guards random
+			build := j.Build
+			j.Build = func(ctx context.Context, entries []*entry) (*conflict.Transaction, error) {
+				mu.Lock()
+				loses := random.IntN(10) < 8
+				millis := delays[random.IntN(len(delays))]
+				mu.Unlock()
+				txn, err := build(ctx, entries)
+				if loses {
+					changeKey(t, rival, entries[0].keys[0], bookEngine)
+				}
+				time.Sleep(time.Duration(millis) * time.Millisecond)
+				return txn, err
+			}
+			const calls = 3
+			var all sync.WaitGroup
+			for key := range calls {
+				all.Go(func() { b.call(j, &entry{number: 1, keys: []int{key}}, 0) })
+			}
+			all.Wait()
+			table := b.read(rival.Log())
+			for key := range calls {
+				if n := table[fmt.Sprint("key ", key, ", call 1")]; n != 1 {
+					t.Errorf("seed %d: key %d has its call %d times", *seedFlag+i, key, n)
+				}
+			}
+		})
+	}
 }
 
 // The committers close at random times: while calls find their turns, wait for them, are built, or are scattered.
@@ -289,7 +426,8 @@ func TestClosingBusyJoiners(t *testing.T) {
 			}
 			s.running.Wait()
 			for _, e := range s.entries {
-				if e.err != e.bad && !errors.Is(e.err, conflict.ErrClosed) && !errors.Is(e.err, conflict.ErrOutcomeUnknown) {
+				closed := errors.Is(e.err, conflict.ErrClosed) || errors.Is(e.err, conflict.ErrOutcomeUnknown)
+				if e.err != e.bad && !closed {
 					t.Errorf("seed %d, call %d: %v", seed, e.number, e.err)
 				}
 			}
