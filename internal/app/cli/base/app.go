@@ -185,3 +185,11 @@ func (a *App) Finish(err error) error {
 
 // WantsJSON reports whether the answer is to be JSON.
 func (a *App) WantsJSON() bool { return a.Format == "json" }
+
+// Print writes the result of a command to standard output: v if the user wants JSON, and otherwise what text writes.
+func (a *App) Print(v any, text func(*bufio.Writer)) error {
+	if a.WantsJSON() {
+		return PrintJSON(a.Stdout, v)
+	}
+	return Buffered(a.Stdout, func(w *bufio.Writer) error { text(w); return nil })
+}

@@ -107,14 +107,10 @@ func (a *app) disjoint(ctx context.Context, dir string, f disjointFlags) error {
 	if err := out.compare(ctx, t, reads); err != nil {
 		return err
 	}
-	if a.WantsJSON() {
-		return base.PrintJSON(a.Stdout, out)
-	}
-	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
+	return a.Print(out, func(w *bufio.Writer) {
 		out.print(w)
 		base.NoteZone(w, t.assumed)
 		base.NoteAssumptions(w, t.assumptions)
-		return nil
 	})
 }
 

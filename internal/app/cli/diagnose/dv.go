@@ -48,10 +48,7 @@ file as written in the log; deltaskip files and deltaskip snapshot list the path
 			if err != nil {
 				return err
 			}
-			if a.WantsJSON() {
-				return base.PrintJSON(a.Stdout, out)
-			}
-			return base.Buffered(a.Stdout, func(w *bufio.Writer) error { out.print(w); return nil })
+			return a.Print(out, out.print)
 		},
 	}
 	at.AddTo(cmd.Flags())

@@ -149,10 +149,7 @@ func (a *app) stats(ctx context.Context, dir string, f statsFlags) error {
 	for _, c := range report.Columns {
 		out.Columns = append(out.Columns, newColumnJSON(c))
 	}
-	if a.WantsJSON() {
-		return base.PrintJSON(a.Stdout, out)
-	}
-	return base.Buffered(a.Stdout, func(w *bufio.Writer) error { out.print(w); return nil })
+	return a.Print(out, out.print)
 }
 
 // column finds a column by its name as SQL spells it, such as address.city or `a.b`.

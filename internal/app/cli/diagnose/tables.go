@@ -139,12 +139,7 @@ func (a *app) histories(ctx context.Context, tables []string, o history.Options)
 			failed++
 		}
 	}
-	var err error
-	if a.WantsJSON() {
-		err = base.PrintJSON(a.Stdout, out)
-	} else {
-		err = base.Buffered(a.Stdout, func(w *bufio.Writer) error { out.print(w); return nil })
-	}
+	err := a.Print(out, out.print)
 	if err == nil && failed > 0 {
 		err = fmt.Errorf("%d of %s could not be read", failed, base.Count(len(tables), "table"))
 	}

@@ -88,12 +88,7 @@ func (a *app) verifyStats(ctx context.Context, dir string, f statsFlags) error {
 		return err
 	}
 	out := newVerifyJSON(t.snapshot.Version, report)
-	if a.WantsJSON() {
-		err = base.PrintJSON(a.Stdout, out)
-	} else {
-		err = base.Buffered(a.Stdout, func(w *bufio.Writer) error { out.print(w); return nil })
-	}
-	switch {
+	switch err := a.Print(out, out.print); {
 	case err != nil:
 		return err
 	case out.FalseFiles > 0: // the unreadable files couldn't change this answer
