@@ -96,8 +96,7 @@ func Parse(text []byte) (Action, error) {
 
 // corrupt converts an error of jsonscan to a [CorruptError].
 func corrupt(err error) error {
-	var syntax *jsonscan.Error
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*jsonscan.Error](err); ok {
 		return &CorruptError{Offset: syntax.Offset, Reason: "invalid JSON: " + syntax.Reason}
 	}
 	return err

@@ -94,8 +94,7 @@ func All(r io.Reader, maxBytes int) iter.Seq2[Action, error] {
 // Parse is like the function [Parse], but errors include the line number.
 func (t Text) Parse() (Action, error) {
 	a, err := Parse(t.Data)
-	var c *CorruptError
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[*CorruptError](err); ok {
 		c.Line = t.Line
 	}
 	return a, err

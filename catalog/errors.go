@@ -77,11 +77,8 @@ const (
 
 // answerTo returns the server's error in err, or nil.
 func answerTo(err error) *Error {
-	var e *Error
-	if errors.As(err, &e) {
-		return e
-	}
-	return nil
+	e, _ := errors.AsType[*Error](err)
+	return e
 }
 
 // refused reports whether an error proves that the server did nothing, and never will.

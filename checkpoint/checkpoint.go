@@ -252,8 +252,7 @@ func (p *parquetFile) fail(group int, n *leaf.Node, err error) error {
 		errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	var chunk *leaf.ChunkError
-	if errors.As(err, &chunk) {
+	if chunk, ok := errors.AsType[*leaf.ChunkError](err); ok {
 		n, err = chunk.Node, chunk.Err
 	}
 	e = &Error{File: p.name, RowGroup: group, Err: err}

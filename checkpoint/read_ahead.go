@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -81,10 +82,5 @@ func loadIndexes(ctx context.Context, files []*parquetFile) {
 
 // anyRemote reports whether any of the files is remote.
 func anyRemote(files []*parquetFile) bool {
-	for _, p := range files {
-		if p.remote != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(files, func(p *parquetFile) bool { return p.remote != nil })
 }

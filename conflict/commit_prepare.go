@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,10 +211,7 @@ func (c *Committer) checkCatalog(t *candidate) error {
 		}
 	}
 	was, is := catalogFeatureOf(t.txn.Protocol), catalogFeatureOf(t.protocol)
-	feature := is
-	if feature == "" {
-		feature = was
-	}
+	feature := cmp.Or(is, was)
 	switch {
 	case feature == "":
 		return nil

@@ -231,9 +231,7 @@ func ProtocolFor(m *action.Metadata, before *action.Protocol, more ...string) (*
 		!slices.ContainsFunc(wanted, func(name string) bool { return need{feature: name}.lacks(before) }) {
 		return before, nil
 	}
-	for name := range supported(before) {
-		wanted = append(wanted, name)
-	}
+	wanted = slices.AppendSeq(wanted, maps.Keys(supported(before)))
 	wanted = append(wanted, basicFeatures...)
 	slices.Sort(wanted)
 	wanted = slices.Compact(wanted)

@@ -43,8 +43,7 @@ func (e *CorruptError) Is(target error) bool { return target == ErrCorrupt }
 
 // corrupt adds the file name and line number to an error about a log file.
 func corrupt(file string, line int, err error) error {
-	var at *action.CorruptError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*action.CorruptError](err); ok {
 		at.Line = 0 // CorruptError has the line
 	}
 	return &CorruptError{File: file, Line: line, Err: err}

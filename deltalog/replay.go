@@ -91,12 +91,7 @@ func (s lineSet) remove(line int32) {
 }
 
 func (s lineSet) any() bool {
-	for _, word := range s {
-		if word != 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s, func(word uint64) bool { return word != 0 })
 }
 
 func (s lineSet) has(line int32) bool {

@@ -46,8 +46,7 @@ func FromJSON(data []byte, t *schema.Table) (predicate.Expr, error) {
 		return nil, malformed(errors.New("more than one value"))
 	}
 	n, err := jsonNode(text, t, 0)
-	var lookup *lookupError
-	if errors.As(err, &lookup) {
+	if lookup, ok := errors.AsType[*lookupError](err); ok {
 		return nil, lookup.err
 	}
 	if err != nil {

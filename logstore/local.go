@@ -532,8 +532,7 @@ func cause(err error) error {
 	case errors.Is(err, fs.ErrExist):
 		return ErrExists
 	}
-	var p *fs.PathError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		return p.Err
 	}
 	return err

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -173,10 +174,7 @@ func collations(list ...Expr) (string, error) {
 		if e.Type().Kind != schema.String {
 			continue
 		}
-		own := e.Type().Collation
-		if own == "" {
-			own = binaryCollation
-		}
+		own := cmp.Or(e.Type().Collation, binaryCollation)
 		switch strength := collationStrength(e); {
 		case strength > strongest:
 			strongest, name = strength, own

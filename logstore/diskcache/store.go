@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -183,11 +184,7 @@ func (s *Store) List(ctx context.Context, dir, startAfter string) iter.Seq2[logs
 	return func(yield func(logstore.Entry, error) bool) {
 		now := time.Now()
 		s.mu.Lock()
-		for name, l := range s.listed {
-			if now.Sub(l.at) >= fresh {
-				delete(s.listed, name)
-			}
-		}
+		maps.DeleteFunc(s.listed, func(_ string, l listed) bool { return now.Sub(l.at) >= fresh })
 		s.mu.Unlock()
 		for e, err := range s.Store.List(ctx, dir, startAfter) {
 			if err == nil && neverChanges(e.Name) {

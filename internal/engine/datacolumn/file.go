@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -159,12 +160,7 @@ func (f *File) Child(node *leaf.Node, field *schema.Field) (*leaf.Node, error) {
 
 // hasIDs reports whether some node below the given one has a field id.
 func hasIDs(node *leaf.Node) bool {
-	for _, c := range node.Children {
-		if c.FieldID >= 0 || hasIDs(c) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(node.Children, func(c *leaf.Node) bool { return c.FieldID >= 0 || hasIDs(c) })
 }
 
 // An Error is an error about a column, or about a field, an element, a key or a value below it.
