@@ -100,8 +100,8 @@ func TestOnlyRepeatedClashesCount(t *testing.T) {
 			w.Saw(Signature{Writer: "b", Again: true}, noon.Add(-minTrip))
 		}
 		w.SawClash(noon)
-		if w.Clashing(noon) != tt.want || w.Clashing(noon.Add(memory)) {
-			t.Errorf("%s: clashing is %t, and then %t", tt.name, w.Clashing(noon), w.Clashing(noon.Add(memory)))
+		if w.Clashing(noon) != tt.want || w.Clashing(noon.Add(Memory)) {
+			t.Errorf("%s: clashing is %t, and then %t", tt.name, w.Clashing(noon), w.Clashing(noon.Add(Memory)))
 		}
 	}
 }
@@ -113,7 +113,7 @@ func TestOnlyTheLastTurnsOfOthersOverlap(t *testing.T) {
 	}
 	for file, want := range map[string]bool{"a1": false, "b1": false, "b2": true} {
 		changes := func(files map[string]bool) bool { return files[file] }
-		if w.Overlaps("a", changes, noon) != want || w.Overlaps("a", changes, noon.Add(memory)) {
+		if w.Overlaps("a", changes, noon) != want || w.Overlaps("a", changes, noon.Add(Memory)) {
 			t.Errorf("a change of %s: want %t, and false later", file, want)
 		}
 	}

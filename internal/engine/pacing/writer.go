@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// memory is for how long a writer goes by what it has noticed, such as a rival.
-	memory = 15 * time.Second
+	// Memory is for how long a writer goes by what it has noticed, such as a rival.
+	Memory = 15 * time.Second
 	// minTrip is the least round trip that timeouts assume. On a local disk, they would expire while another writer
 	// waits for a processor.
 	minTrip = 20 * time.Millisecond
@@ -69,7 +69,7 @@ func (w *Writer) timeout(trips float64) time.Duration {
 }
 
 // lately reports whether a writer still goes by something that it noticed at some time.
-func lately(t, now time.Time) bool { return now.Sub(t).Abs() < memory }
+func lately(t, now time.Time) bool { return now.Sub(t).Abs() < Memory }
 
 // Lost records that the version of a write was taken.
 func (w *Writer) Lost(a *Attempts, now time.Time) {

@@ -320,6 +320,26 @@ func TestJoinersOfferOnlyWhileNoKeyIsPopular(t *testing.T) {
 	})
 }
 
+// At a high rate, some call loses to another replica several times a second. Turns would make all others wait for it.
+func TestLossesByChanceJoinNoUnrelatedCalls(t *testing.T) {
+	const keys, gap = 20_000, 2 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
+		for i := range int(4 * time.Second / gap) {
+			s.start(i%len(s.replicas), &entry{keys: []int{s.random.IntN(keys)}})
+			time.Sleep(gap)
+		}
+		s.longestWait(s.entries)
+		built := 0
+		for _, calls := range s.builds {
+			built += len(calls)
+		}
+		if built == len(s.entries) || len(s.builds) < len(s.entries)*9/10 {
+			t.Errorf("%d calls were built %d times, in %d transactions", len(s.entries), built, len(s.builds))
+		}
+	})
+}
+
 // changeKey commits a change of a key under the name of an engine, unless that conflicts.
 func changeKey(t *testing.T, committer *conflict.GroupCommitter, key int, engine string) {
 	txn, err := signBook(t.Context(), committer.Index(), []*entry{{keys: []int{key}}})
@@ -387,7 +407,12 @@ func TestJoinedCallsSurviveLossesAndSlowBuilds(t *testing.T) {
 			const calls = 3
 			var all sync.WaitGroup
 			for key := range calls {
-				all.Go(func() { b.call(j, &entry{number: 1, keys: []int{key}}, 0) })
+				all.Go(func() {
+					popular := []int{key, key, key} // although no call waits for another
+					if _, err := j.Commit(t.Context(), popular, &entry{number: 1, keys: []int{key}}); err != nil {
+						t.Error(err)
+					}
+				})
 			}
 			all.Wait()
 			table := b.read(rival.Log())
