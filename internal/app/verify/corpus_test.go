@@ -22,6 +22,8 @@ var falseTables = map[string][]string{
 	"golden/delta-rs/issue_1374": {"minValues.timestamp"},
 	// The log has statistics of a column that no file has.
 	"golden/kernel-rs/parsed-stats": {"nullCount.ts_col"},
+	// Polars 1.44 wrote a false minimum into the footer, and the conversion copied it.
+	"command/1720-false-footer-confirms-a-delete/t": {"minValues.amount"},
 }
 
 // unreadableTables adds to [corpus.Unreadable].
