@@ -41,16 +41,20 @@ type joinedService struct {
 // newJoinedService starts three replicas, whose transactions take some time to write their files.
 func newJoinedService(t *testing.T, shared bool, seed uint64, writing time.Duration) *joinedService {
 	s := &joinedService{guestBook: newGuestBook(t, shared), random: rand.New(rand.NewPCG(seed, 0))}
-	countOffer := func(op bucket.Op, name string, _ int64) {
-		if op != bucket.Get && op != bucket.Delete && strings.Contains(name, "/offers/") {
-			s.offers.Add(1)
-		}
-	}
 	for i := range uint64(3) {
-		line := bucket.Line{Trip: joinedTrip, Seed: seed<<8 + i, Sent: countOffer}
+		line := bucket.Line{Trip: joinedTrip, Seed: seed<<8 + i, Sent: countOffers(&s.offers)}
 		s.replicas = append(s.replicas, s.open(line, writing))
 	}
 	return s
+}
+
+// countOffers returns a [bucket.Line].Sent that counts the offers that are made.
+func countOffers(offers *atomic.Int64) func(bucket.Op, string, int64) {
+	return func(op bucket.Op, name string, _ int64) {
+		if op != bucket.Get && op != bucket.Delete && strings.Contains(name, "/offers/") {
+			offers.Add(1)
+		}
+	}
 }
 
 // start sends a call to a replica, without waiting for the answer.

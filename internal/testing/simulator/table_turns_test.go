@@ -1,7 +1,6 @@
 package simulator
 
 import (
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -33,14 +32,9 @@ func TestTablesOfferOnlyWhileNoKeyIsPopular(t *testing.T) {
 		const memory = 15 * time.Second // of a clash
 		b := newVisits(t, true)
 		var offers atomic.Int64
-		countOffer := func(op bucket.Op, name string, _ int64) {
-			if op != bucket.Get && op != bucket.Delete && strings.Contains(name, "/offers/") {
-				offers.Add(1)
-			}
-		}
 		var tables []*deltaskip.Table
 		for i := range uint64(2) {
-			line := bucket.Line{Trip: joinedTrip, Seed: *seedFlag + i, Sent: countOffer}
+			line := bucket.Line{Trip: joinedTrip, Seed: *seedFlag + i, Sent: countOffers(&offers)}
 			tables = append(tables, openVisits(t, b.Store(line), nil))
 		}
 
