@@ -107,6 +107,10 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 //
 // The number of rows comes from file.Stats, which another writer may have got wrong. So if no row seems to be left,
 // MarkRows reads the footer through Engine.Open. If it has more rows, or the store fails, the file stays with a vector.
+// If some rows seem to be left, MarkRows reads no footer, and the new add keeps the logged number. A false number then
+// fails the queries of delta-rs 1.8.0, although they worked without the vector. If you doubt the statistics, run
+// deltaskip stats --recompute first.
+//
 // If the file's vector is missing, damaged or forbidden, MarkRows fails unless rows has every row of the file.
 //
 // Append the actions to txn.Actions, and write the returned files before the check. MarkRows needs Engine.Open to read
