@@ -3,7 +3,6 @@ package docs
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -99,7 +98,7 @@ func flush(code string) string {
 }
 
 // TestShellSnippetsRun runs every block of shell commands in the root of the repository, with deltaskip in the path. A
-// folder of the test's own takes the place of /tmp, and a free port that of the service's port.
+// folder of the test's own takes the place of /tmp.
 func TestShellSnippetsRun(t *testing.T) {
 	shell, err := exec.LookPath("bash")
 	if err != nil {
@@ -121,8 +120,8 @@ func TestShellSnippetsRun(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			own := strings.NewReplacer("/tmp/", `"$SCRATCH"/`, "localhost:8099", freeAddress(t))
-			cmd := exec.Command(shell, "-euo", "pipefail", "-c", own.Replace(s.code))
+			script := strings.ReplaceAll(s.code, "/tmp/", `"$SCRATCH"/`)
+			cmd := exec.Command(shell, "-euo", "pipefail", "-c", script)
 			cmd.Dir = root
 			cmd.Env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "NO_COLOR=1", "SCRATCH="+t.TempDir())
 			out, err := cmd.CombinedOutput()
@@ -134,16 +133,6 @@ func TestShellSnippetsRun(t *testing.T) {
 	if n == 0 {
 		t.Error("no shell commands found")
 	}
-}
-
-// freeAddress returns an address that nothing listens on.
-func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 var (

@@ -11,19 +11,20 @@ import (
 // fails in the middle of a stream.
 const afterPythonPage = `
 import datetime, decimal
-assert back.sort_by("id").to_pydict() == {"id": [1, 2, 3], "name": ["Ann", "Bob", None]}, back
-assert count == 13, count
+assert back.sort("id").to_dict(as_series=False) == {"id": [1, 2], "name": ["Ann", "Bo"]}, back
+assert count == 12, count
 
 def read(table):
     return pl.read_ipc_stream(subprocess.check_output(["deltaskip", "read", table, "--format", "arrow"]))
 
+table = pa.table({"id": [2, 3], "name": ["Bob", None]})
 try:
     with subprocess.Popen(["deltaskip", "append", "people"], stdin=subprocess.PIPE) as command:
         writer = pa.ipc.new_stream(command.stdin, table.schema)
         writer.write(table)
         raise KeyError
 except KeyError:
-    assert command.returncode == 1 and len(read("people")) == 13
+    assert command.returncode == 1 and len(read("people")) == 12
 
 frame = pl.DataFrame({
     "id": pl.Series([1, 2], dtype=pl.UInt32), "small": pl.Series([-1, None], dtype=pl.Int8),
