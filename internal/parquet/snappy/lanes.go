@@ -8,7 +8,8 @@ package snappy
 const (
 	// FragmentBytes is the decompressed size of a fragment.
 	FragmentBytes = 64 << 10
-	// laneMargin is how many bytes at the end of a lane are left to [lane.finish]: enough for two elements and a tag.
+	// laneMargin is how many bytes at the end of a lane are left to [lane.finish]. The assembly checks it before
+	// every second element. An element advances by at most 64 bytes and touches 64, so the margin must be at least 128.
 	//lint:ignore U1000 only the assembly uses it
 	laneMargin = 160
 	// evidence is how many decompressed bytes must not refer to earlier ones to count as the start of a fragment.
