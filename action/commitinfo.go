@@ -2,9 +2,11 @@ package action
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // CommitInfo describes the origin of a commit, such as its engine and operation. It can be any JSON object. The
@@ -116,11 +118,10 @@ func (c *CommitInfo) text(name string) string {
 }
 
 func (c *CommitInfo) int64(name string) *int64 {
-	v, err := strconv.ParseInt(string(c.Get(name)), 10, 64)
-	if err != nil {
-		return nil
+	if v, ok := valuetext.Int(slices.Clip(c.Get(name))); ok {
+		return new(v)
 	}
-	return &v
+	return nil
 }
 
 func (c *CommitInfo) texts(name string) map[string]string {

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
+	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 
+	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // ErrCorrupt matches every error about bytes that are not valid actions.
@@ -45,52 +48,66 @@ var ErrEmpty = errors.New("no action")
 // Parse reads one action, usually one line of a commit file. The result does not share memory with text.
 //
 // Every error except [ErrEmpty] is a [CorruptError].
-func Parse(text []byte) (Action, error) {
-	start := jsonscan.Space(text, 0)
-	d := decoder{text: text}
+func Parse(text []byte) (Action, error) { return new(decoder).parse(text) }
+
+func init() { fileline.Parse = parseLikeScanner }
+
+// decoders holds decoders for reuse. They escape to the heap, and are as large as a remove.
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
+
+// parseLikeScanner implements [fileline.Parse]. The scanner refuses only two things that Parse accepts: a long path,
+// and a null for a member that identifies a file, beside a duplicate that has a value.
+func parseLikeScanner(text []byte) any {
+	d := decoders.Get().(*decoder)
+	a, err := d.parse(text)
+	if err != nil || d.nullIdentity || len(text) > fileline.MaxPathBytes {
+		a = nil
+	}
+	*d = decoder{}
+	decoders.Put(d)
+	return a
+}
+
+// parse implements [Parse], with an empty decoder.
+func (d *decoder) parse(text []byte) (Action, error) {
+	d.text = text
 	var known Action
-	var at int
 	var beside []Field
-	end, err := jsonscan.Object(text, start, func(key []byte, from, to int) error {
-		if d.null(from) {
-			return nil
+	end, err := jsonscan.Members(text, jsonscan.Space(text, 0), func(key []byte, from int) (int, error) {
+		var a Action
+		if !d.null(from) {
+			a = blank(string(key))
 		}
-		a := blank(string(key))
+		if a != nil && known == nil {
+			known = a
+			return d.action(a, from)
+		}
+		to, err := jsonscan.Inner(text, from)
 		switch {
-		case a == nil:
-			beside = append(beside, Field{Name: string(key), Value: oneLine(text[from:to])})
-			return nil
-		case known != nil:
-			return &CorruptError{
+		case err != nil || d.null(from):
+		case a != nil:
+			err = &CorruptError{
 				Offset: from, Reason: fmt.Sprintf("two actions in one text: %s and %s", known.Name(), a.Name()),
 			}
+		default:
+			beside = append(beside, Field{Name: string(key), Value: oneLine(text[from:to])})
 		}
-		known, at = a, from
-		return nil
+		return to, err
 	})
 	if err == nil && jsonscan.Space(text, end) < len(text) {
 		err = &jsonscan.Error{Offset: jsonscan.Space(text, end), Reason: "more text after the action"}
 	}
-	if err != nil {
-		return nil, corrupt(err)
-	}
 	switch {
+	case err != nil:
+		return nil, corrupt(err)
+	case d.err != nil:
+		return nil, d.err
 	case known == nil && len(beside) == 0:
 		return nil, ErrEmpty
 	case known == nil:
 		return &Unknown{Key: beside[0].Name, Text: beside[0].Value, Rest: Rest{Siblings: beside[1:]}}, nil
 	}
-	d.path = append(d.names[:0], known.Name())
-	d.at = at
-	if text[at] != '{' {
-		d.fail("not an object")
-	} else {
-		known.decode(&d)
-		known.rest().Siblings = beside
-	}
-	if d.err != nil {
-		return nil, d.err
-	}
+	known.rest().Siblings = beside
 	return known, nil
 }
 
@@ -118,16 +135,45 @@ func appendOneLine(dst, value []byte) []byte {
 	return dst
 }
 
-// A decoder reads the members of JSON objects whose syntax was checked before. It keeps the first error.
+// A decoder checks the syntax of an action, and reads its members in the same pass. It keeps the first error.
 type decoder struct {
 	text    []byte
-	at, end int       // the current value is text[at:end]
-	path    []string  // names that lead to the current value, for errors
+	at, end int       // the current value is text[at:end]; end is 0 until the value has been read
+	path    []string  // names that lead to the current value, one for each object around it
 	names   [4]string // memory for path
 	err     error
+
+	nullIdentity bool // a member that identifies a file was null
 }
 
-func (d *decoder) null(at int) bool { return d.text[at] == 'n' }
+// action reads the action that starts at text[at], and returns its end. The result reports invalid JSON, and d.err an
+// invalid member.
+func (d *decoder) action(a Action, at int) (end int, err error) {
+	d.path = append(d.names[:0], a.Name())
+	d.at = at
+	a.decode(d)
+	if d.err != nil { // invalid JSON takes precedence, also if it comes later
+		return jsonscan.Inner(d.text, at)
+	}
+	return d.end, nil
+}
+
+func (d *decoder) null(at int) bool { return jsonscan.At(d.text, at) == 'n' }
+
+// begins reports whether the current value begins with c.
+func (d *decoder) begins(c byte) bool { return jsonscan.At(d.text, d.at) == c }
+
+// value returns the text of the current value. It fails and returns nil if that is invalid JSON.
+func (d *decoder) value() []byte {
+	if d.end == 0 {
+		d.end = jsonscan.SkipValue(d.text, d.at, jsonscan.Plain, jsonscan.MaxDepth-len(d.path))
+	}
+	if d.end < 0 {
+		d.fail("invalid JSON") // [decoder.action] finds out why
+		return nil
+	}
+	return d.text[d.at:d.end]
+}
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
@@ -135,42 +181,59 @@ func (d *decoder) fail(format string, args ...any) {
 	}
 }
 
-// object calls member for each member that is not null. The callback reads the value, or returns false to add it to
-// unknown. name is valid only during the call.
-func (d *decoder) object(unknown *[]Field, member func(name string) bool) {
-	if d.err != nil {
-		return
-	}
-	if d.text[d.at] != '{' {
+// members makes the value of each member of an object the current one, and calls read. It skips the value if read
+// doesn't. key is valid only during the call.
+func (d *decoder) members(read func(key []byte)) {
+	if !d.begins('{') {
 		d.fail("not an object")
 		return
 	}
 	start, path := d.at, d.path
-	_, err := jsonscan.Object(d.text, start, func(key []byte, from, to int) error {
-		if d.null(from) {
-			return nil
-		}
-		d.at, d.end = from, to
-		name := asString(key)
-		d.path = append(path, name)
-		if !member(name) && unknown != nil {
-			*unknown = append(*unknown, Field{Name: string(key), Value: oneLine(d.text[from:to])})
-		}
-		return d.err
+	end, err := jsonscan.Members(d.text, start, func(key []byte, from int) (int, error) {
+		d.at, d.end = from, 0
+		d.path = append(path, asString(key))
+		read(key)
+		d.value()
+		return d.end, d.err
 	})
-	if d.err == nil && err != nil { // a name with half a surrogate pair; all other syntax was checked before
+	if d.err == nil && err != nil {
 		d.err = corrupt(err)
 	}
-	d.at, d.path = start, path
+	d.at, d.end, d.path = start, end, path
+}
+
+// object calls member for each member that is not null. The callback reads the value, or returns false to add it to
+// unknown. name is valid only during the call.
+func (d *decoder) object(unknown *[]Field, member func(name string) bool) {
+	d.members(func(key []byte) {
+		name := asString(key)
+		if d.null(d.at) {
+			d.nullIdentity = d.nullIdentity || name == "path" || name == "storageType" || name == "pathOrInlineDv"
+		} else if !member(name) && unknown != nil {
+			*unknown = append(*unknown, Field{Name: string(key), Value: oneLine(d.value())})
+		}
+	})
 }
 
 func (d *decoder) string(to *string) {
-	if d.text[d.at] != '"' {
+	if !d.begins('"') {
 		d.fail("not a string")
 		return
 	}
-	text, err := jsonscan.Unquote(nil, d.text, d.at, d.end)
-	if err != nil {
+	plainText := false
+	if d.end == 0 {
+		d.end, plainText = jsonscan.SkipString(d.text, d.at, jsonscan.Plain)
+	}
+	if d.value() == nil {
+		return
+	}
+	text := d.text[d.at+1 : d.end-1]
+	if plainText {
+		*to = string(text)
+		return
+	}
+	text, broken := jsonscan.Unescape(make([]byte, 0, len(text)), text)
+	if broken {
 		d.fail("half a surrogate pair")
 		return
 	}
@@ -179,6 +242,9 @@ func (d *decoder) string(to *string) {
 
 // asString converts bytes without copying them. They must not change while the string is in use.
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// asBytes converts a string without copying it. The result must not be changed.
+func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 func (d *decoder) optionalString(to **string) {
 	var s string
@@ -191,9 +257,9 @@ func (d *decoder) optionalString(to **string) {
 func (d *decoder) int64(to *int64) { d.integer(to, 64) }
 
 func (d *decoder) integer(to *int64, bits int) {
-	v, err := strconv.ParseInt(string(d.text[d.at:d.end]), 10, bits)
-	if err != nil {
-		d.fail("%s is not a %d-bit integer", excerpt(d.text[d.at:d.end]), bits)
+	v, ok := valuetext.Int(slices.Clip(d.value()))
+	if !ok || bits == 32 && v != int64(int32(v)) {
+		d.fail("%s is not a %d-bit integer", excerpt(d.value()), bits)
 		return
 	}
 	*to = v
@@ -224,7 +290,7 @@ func (d *decoder) optionalInt64(to **int64) {
 }
 
 func (d *decoder) bool(to *bool) {
-	switch string(d.text[d.at:d.end]) {
+	switch string(d.value()) {
 	case "true":
 		*to = true
 	case "false":
@@ -235,12 +301,13 @@ func (d *decoder) bool(to *bool) {
 }
 
 func (d *decoder) strings(to *[]string) {
-	if d.text[d.at] != '[' {
+	if !d.begins('[') {
 		d.fail("not an array")
 		return
 	}
 	*to = []string{}
-	_, err := jsonscan.Array(d.text, d.at, func(from, end int) error {
+	start := d.at
+	end, err := jsonscan.Array(d.text, start, func(from, end int) error {
 		d.at, d.end = from, end
 		var s string
 		d.string(&s)
@@ -250,35 +317,27 @@ func (d *decoder) strings(to *[]string) {
 	if d.err == nil && err != nil {
 		d.err = corrupt(err)
 	}
+	d.at, d.end = start, end
 }
 
 // stringMap reads a map of strings. It keeps entries whose value is null.
 func (d *decoder) stringMap(to *map[string]*string) {
-	if d.text[d.at] != '{' {
-		d.fail("not an object")
-		return
-	}
 	// A line has room for millions of entries. Counting them costs far less than growing the map.
 	n := 0
 	_, _ = jsonscan.Object(d.text, d.at, func([]byte, int, int) error { n++; return nil }) // the next call fails, too
 	m, values := make(map[string]*string, n), make([]string, n)
-	_, err := jsonscan.Object(d.text, d.at, func(key []byte, from, end int) error {
-		if d.null(from) {
+	d.members(func(key []byte) {
+		if d.null(d.at) {
 			m[string(key)] = nil
-			return nil
+			return
 		}
-		d.at, d.end = from, end
-		d.string(&values[0])
-		if bad, ok := d.err.(*CorruptError); ok {
-			bad.Field += "." + string(key)
+		var value string
+		if d.string(&value); d.err == nil { // so the entry was counted
+			values[0] = value
+			m[string(key)] = &values[0]
+			values = values[1:]
 		}
-		m[string(key)] = &values[0]
-		values = values[1:]
-		return d.err
 	})
-	if d.err == nil && err != nil {
-		d.err = corrupt(err)
-	}
 	*to = m
 }
 

@@ -1,5 +1,7 @@
 package action
 
+import "github.com/deltaskip/deltaskip/internal/base/jsonindex"
+
 // This file has the decoder and the encoder of each action side by side. Fields are encoded in the order of the
 // protocol's tables.
 
@@ -340,7 +342,8 @@ func (d *decoder) require(seen bool, name string) {
 
 // stats reads statistics. A value that is not a string counts as missing.
 func (d *decoder) stats(to *string) {
-	if d.text[d.at] == '"' {
+	if d.begins('"') {
+		d.end = jsonindex.SkipString(d.text, d.at)
 		d.string(to)
 	}
 }

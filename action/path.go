@@ -16,7 +16,7 @@ import (
 //
 // Log replay distinguishes more paths. Use [ReplayPath] to find out whether an action replaces another.
 func CanonicalPath(path string) string {
-	if strings.IndexByte(path, '%') < 0 && !strings.HasPrefix(path, "file:") && !unclean([]byte(path)) {
+	if strings.IndexByte(path, '%') < 0 && !strings.HasPrefix(path, "file:") && !unclean(asBytes(path)) {
 		return path
 	}
 	return string(AppendCanonicalPath(nil, []byte(path)))

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-	"unsafe"
 )
 
 // ReplayPath returns the spelling by which log replay distinguishes files, as in Delta on Spark. An add or remove
@@ -23,7 +22,7 @@ import (
 //
 // Use [CanonicalPath] to find out whether two paths may name the same data file.
 func ReplayPath(path string) string {
-	if isReplayPath(unsafe.Slice(unsafe.StringData(path), len(path))) { // a conversion would allocate
+	if isReplayPath(asBytes(path)) {
 		return path
 	}
 	return replayPath(path)

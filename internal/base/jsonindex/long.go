@@ -7,6 +7,14 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
+// SkipString is like [SkipCharacters], for the string whose opening quote is at i. It also skips the closing quote.
+func SkipString(s []byte, i int) (end int) {
+	if end = SkipCharacters(s, i+1); end < 0 {
+		return end
+	}
+	return end + 1
+}
+
 // SkipCharacters returns the same end as [jsonscan.SkipCharacters] with plain quotes. It is faster for long strings
 // with many escaped quotes, such as the statistics in an action.
 func SkipCharacters(s []byte, start int) (end int) {

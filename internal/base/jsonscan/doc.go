@@ -7,8 +7,8 @@
 // parse statistics only if a predicate needs them.
 //
 // The package has two layers. The Skip functions (scan.go) walk the text and say where it is wrong. Package colstats
-// calls them directly, because it also reads statistics inside the string that contains them. [Text], [Value], [Object]
-// and [Array] (jsonscan.go) call them for everybody else, and return errors with a reason.
+// calls them directly, because it also reads statistics inside the string that contains them. [Text], [Value],
+// [Object], [Members] and [Array] (jsonscan.go) call them for everybody else, and return errors with a reason.
 //
 // Documents that are decoded as a whole, such as schemas, are read by goccy/go-json. Package txnfile uses
 // encoding/json, whose errors say which type of value a user should have written.

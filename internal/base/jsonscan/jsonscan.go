@@ -1,7 +1,6 @@
 package jsonscan
 
 import (
-	"bytes"
 	"fmt"
 	"unicode/utf8"
 )
@@ -84,19 +83,40 @@ func Value(data []byte, at int) (end int, err error) {
 // returns the offset just past the object. data[start:end] is the member's value, which is already checked. key has no
 // escapes and is valid only during the call. If member returns an error, Object stops and returns it.
 func Object(data []byte, at int, member func(key []byte, start, end int) error) (end int, err error) {
+	return Members(data, at, func(key []byte, start int) (int, error) {
+		end, err := Inner(data, start)
+		if err != nil {
+			return end, err
+		}
+		return end, member(key, start, end)
+	})
+}
+
+// Inner is like [Value], for a member or an element of the outermost object or array.
+func Inner(data []byte, at int) (end int, err error) {
+	return checked(data, SkipValue(data, at, Plain, MaxDepth-1))
+}
+
+// Members is like [Object], for callers that parse the values anyway. member checks the value that starts at
+// data[start], and returns the offset just past it.
+func Members(data []byte, at int, member func(key []byte, start int) (end int, err error)) (end int, err error) {
 	if At(data, at) != '{' {
 		return at, &Error{Offset: at, Reason: "not an object"}
 	}
-	end = nested(data, at, Plain, MaxDepth, func(key []byte, start, end int) bool {
-		if bytes.IndexByte(key, '\\') >= 0 {
-			var broken bool
-			if key, broken = Unescape(nil, key); broken {
-				err = &Error{Offset: start, Reason: "half a surrogate pair in the name of this value"}
-				return false
-			}
+	end = nested(data, at, Plain, MaxDepth, func(key []byte, plainKey bool, start int) (end int) {
+		broken := false
+		if !plainKey {
+			key, broken = Unescape(nil, key)
 		}
-		err = member(key, start, end)
-		return err == nil
+		if !broken {
+			end, err = member(key, start)
+		} else if _, err = Inner(data, start); err == nil {
+			err = &Error{Offset: start, Reason: "half a surrogate pair in the name of this value"}
+		}
+		if err != nil {
+			return ^start
+		}
+		return end
 	})
 	if err != nil {
 		return ^end, err
@@ -110,9 +130,14 @@ func Array(data []byte, at int, element func(start, end int) error) (end int, er
 	if At(data, at) != '[' {
 		return at, &Error{Offset: at, Reason: "not an array"}
 	}
-	end = nested(data, at, Plain, MaxDepth, func(_ []byte, start, end int) bool {
-		err = element(start, end)
-		return err == nil
+	end = nested(data, at, Plain, MaxDepth, func(_ []byte, _ bool, start int) (end int) {
+		if end, err = Inner(data, start); err == nil {
+			err = element(start, end)
+		}
+		if err != nil {
+			return ^start
+		}
+		return end
 	})
 	if err != nil {
 		return ^end, err

@@ -105,6 +105,22 @@ func TestQuoteAtEveryPlaceOfAWord(t *testing.T) {
 	}
 }
 
+func TestUnescapeAtEveryPlaceOfAWord(t *testing.T) {
+	for escaped, text := range map[string]string{
+		"": "", `\"\"`: `""`, `\\\\\"`: `\\"`, `]\\]`: `]\]`, `\/\b\f\n\r\t`: "/\b\f\n\r\t",
+		`\u005c\u00e9ü`: `\éü`, `\ud83c\udf3c`: "🌼",
+	} {
+		for i := range 20 {
+			before := strings.Repeat("a", i)
+			after := strings.Repeat("z", 19-i)
+			got, broken := Unescape([]byte(":"), []byte(before+escaped+after))
+			if want := ":" + before + text + after; broken || string(got) != want {
+				t.Errorf("got %q, %t, want %q", got, broken, want)
+			}
+		}
+	}
+}
+
 func BenchmarkText(b *testing.B) {
 	text := []byte(
 		`{"add":{"path":"part-00000-6a24d0ea-5e59-4bc3-a3c5-d1ba5cf3a1c5-c000.snappy.parquet",` +

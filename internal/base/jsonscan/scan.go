@@ -309,10 +309,9 @@ func skipASCII(s []byte, i int) int {
 	return i
 }
 
-// nested reads an array or object. If visit is not nil, nested calls it for each element or member, with the key as it
-// stands between its quotes (nil in arrays) and the span of the value. It fails at the first value for which visit
-// returns false.
-func nested(s []byte, i int, quote byte, depth int, visit func(key []byte, start, end int) bool) int {
+// nested reads an array or object. If read is not nil, it takes the place of SkipValue for each element or member. It
+// gets the key as it stands between its quotes (nil in arrays), whether it has no escapes, and the start of the value.
+func nested(s []byte, i int, quote byte, depth int, read func(key []byte, plainKey bool, start int) int) int {
 	if depth == 0 {
 		return ^i
 	}
@@ -322,10 +321,11 @@ func nested(s []byte, i int, quote byte, depth int, visit func(key []byte, start
 		return i + 1
 	}
 	var key []byte
+	var plainKey bool
 	for {
 		if isObject {
-			end, _ := SkipString(s, i, quote)
-			if end < 0 {
+			var end int
+			if end, plainKey = SkipString(s, i, quote); end < 0 {
 				return end
 			}
 			key = s[i+QuoteLen(quote) : end-QuoteLen(quote)]
@@ -334,12 +334,13 @@ func nested(s []byte, i int, quote byte, depth int, visit func(key []byte, start
 			}
 			i = SkipSpace(s, i+1, quote)
 		}
-		start := i
-		if i = SkipValue(s, i, quote, depth-1); i < 0 {
-			return i
+		if read == nil {
+			i = SkipValue(s, i, quote, depth-1)
+		} else {
+			i = read(key, plainKey, i)
 		}
-		if visit != nil && !visit(key, start, i) {
-			return ^start
+		if i < 0 {
+			return i
 		}
 		i = SkipSpace(s, i, quote)
 		switch At(s, i) {

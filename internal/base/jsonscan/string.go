@@ -1,7 +1,6 @@
 package jsonscan
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math/bits"
@@ -15,7 +14,7 @@ import (
 // [Value] must have checked it. Unquote fails only if the literal contains half a surrogate pair, which Go strings
 // can't represent.
 func Unquote(dst, data []byte, start, end int) ([]byte, error) {
-	dst, broken := Unescape(slices.Grow(dst, end-start-2), data[start+1:end-1]) // escapes only get shorter
+	dst, broken := Unescape(dst, data[start+1:end-1])
 	if broken {
 		return dst, &Error{Offset: start, Reason: "half a surrogate pair"}
 	}
@@ -26,37 +25,46 @@ func Unquote(dst, data []byte, start, end int) ([]byte, error) {
 // been checked. Unescape stops at half a surrogate pair and reports the string as broken, because readers treat such
 // strings differently.
 func Unescape(dst, text []byte) (out []byte, broken bool) {
-	for {
-		next := bytes.IndexByte(text, '\\')
-		if next < 0 {
-			return append(dst, text...), false
-		}
-		dst = append(dst, text[:next]...)
-		c := text[next+1]
-		text = text[next+2:]
-		switch c {
-		case 'b':
-			c = '\b'
-		case 'f':
-			c = '\f'
-		case 'n':
-			c = '\n'
-		case 'r':
-			c = '\r'
-		case 't':
-			c = '\t'
-		case 'u':
-			r, n := unicodeEscape(text)
-			if n == 0 {
-				return dst, true
+	n := len(dst)
+	out = slices.Grow(dst, len(text))[:n+len(text)] // escapes only get shorter
+	for i := 0; i < len(text); {
+		if len(text)-i >= 8 { // copy a word, and keep its bytes up to the first backslash
+			w := Load(text, i)
+			binary.LittleEndian.PutUint64(out[n:], w)
+			other := w ^ '\\'*lowBits
+			marks := (other - lowBits) &^ other & highBits
+			if marks == 0 {
+				i += 8
+				n += 8
+				continue
 			}
-			dst = utf8.AppendRune(dst, r)
-			text = text[n:]
-			continue
+			kept := bits.TrailingZeros64(marks) / 8
+			i += kept
+			n += kept
 		}
-		dst = append(dst, c) // a quote, a slash or a backslash stands for itself
+		switch {
+		case text[i] != '\\':
+			out[n] = text[i]
+			i++
+			n++
+		case text[i+1] != 'u':
+			out[n] = escaped[text[i+1]]
+			i += 2
+			n++
+		default:
+			r, length := unicodeEscape(text[i+2:])
+			if length == 0 {
+				return out[:n], true
+			}
+			i += 2 + length
+			n += utf8.EncodeRune(out[n:], r)
+		}
 	}
+	return out[:n], false
 }
+
+// escaped has the character that each short escape stands for, by the byte after its backslash.
+var escaped = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
 
 // unicodeEscape decodes an escape \uXXXX. text starts with the XXXX, and may go on with the other half of a surrogate
 // pair. It returns the character and the number of bytes read, which is 0 for half a pair.
