@@ -41,13 +41,25 @@ type Builder struct {
 // its statistics costs more than decoding.
 var idle sync.Pool
 
+// idleKinds is how many idle builders NewBuilder tries. Several layouts take turns, even within one check.
+const idleKinds = 4
+
 // NewBuilder returns an empty builder, often a reused one.
 func NewBuilder(layout *Layout, o Options) *Builder {
-	if b, _ := idle.Get().(*Builder); b != nil && b.serves(layout, o) {
-		b.layout = layout
-		b.o = o
-		b.foreign = false
-		return b
+	for tried := 1; tried <= idleKinds; tried++ {
+		b, ok := idle.Get().(*Builder)
+		if !ok {
+			break
+		}
+		if b.serves(layout, o) {
+			b.layout = layout
+			b.o = o
+			b.foreign = false
+			return b
+		}
+		if tried < idleKinds { // the last one makes room for the new builder
+			defer idle.Put(b)
+		}
 	}
 	b := &Builder{layout: layout, o: o}
 	b.open()
@@ -115,7 +127,7 @@ func (b *Builder) Append(f *File) error {
 	if err := b.begin(); err != nil {
 		return err
 	}
-	b.reader.statisticsText(b.withRoom(f.Stats))
+	b.reader.statisticsText(withRoom(asBytes(f.Stats), &b.stats))
 	for name, id := range b.reader.values.ids {
 		p := &b.reader.partitions[id]
 		v, ok := f.PartitionValues[name]
@@ -131,13 +143,14 @@ func (b *Builder) Append(f *File) error {
 	return nil
 }
 
-// withRoom returns statistics with the spare capacity that [shapes] need. Copying a text costs less than parsing it.
-func (b *Builder) withRoom(stats string) []byte {
-	if !shaped || len(stats) > maxShapedBytes {
-		return asBytes(stats)
+// withRoom returns a text with the spare capacity that [shapes] need. If it lacks that, the result is a copy in
+// scratch. Copying a text costs less than parsing it.
+func withRoom(text []byte, scratch *[]byte) []byte {
+	if !shaped || len(text) > maxShapedBytes || cap(text)-len(text) >= overread {
+		return text
 	}
-	b.stats = append(slices.Grow(b.stats[:0], len(stats)+overread), stats...)
-	return b.stats
+	*scratch = append(slices.Grow((*scratch)[:0], len(text)+overread), text...)
+	return *scratch
 }
 
 // SetTrust sets the trust in statistics that were computed by the commit of the next lines. If own lacks part of
@@ -153,7 +166,7 @@ func (b *Builder) AppendLine(text []byte, l *Line) error {
 	if err := b.begin(); err != nil {
 		return err
 	}
-	if err := l.scan(text, b.reader); err != nil || l.Kind != AddLine {
+	if err := l.scan(withRoom(text, &l.text), b.reader); err != nil || l.Kind != AddLine {
 		return err
 	}
 	b.commit(l.Path, !b.foreign && l.DataChange && len(l.DeletionVector) == 0)

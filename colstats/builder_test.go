@@ -2,6 +2,8 @@ package colstats
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -127,5 +129,39 @@ func TestLines(t *testing.T) {
 			t.Errorf("%v, %v", err, none)
 		}
 		batch.Release()
+	}
+}
+
+// One check builds batches of several layouts, which must not push each other out of the pool.
+func TestBuildersOfSeveralLayoutsAreReused(t *testing.T) {
+	layouts := []*Layout{newLayout(t, "x long"), newLayout(t, "s string"), newLayout(t, "d date")}
+	const builders = 3000
+	readers := map[*reader]bool{}
+	for i := range builders {
+		b := NewBuilder(layouts[i%len(layouts)], Options{})
+		readers[b.reader] = true
+		b.Close()
+	}
+	if len(readers) > builders*3/4 { // under the race detector, a pool drops a quarter of what it gets
+		t.Errorf("%d readers for %d builders", len(readers), builders)
+	}
+}
+
+// AppendLine may parse a copy of the text. That copy must last as long as the Line, and not as long as the builder.
+func TestALineOutlivesItsBuilder(t *testing.T) {
+	b := NewBuilder(newLayout(t, "x long"), Options{})
+	defer b.Close()
+	lines := make([]Line, 2)
+	for i := range lines {
+		text := fmt.Appendf(nil, `{"add":{"path":"%d","stats":"{\"numRecords\":1}"}}`, i)
+		if err := b.AppendLine(slices.Clip(text), &lines[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.Flush().Release()
+	for i, line := range lines {
+		if string(line.Path) != fmt.Sprint(i) {
+			t.Errorf("line %d has the path %q", i, line.Path)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/base/valuetext"
@@ -44,6 +45,7 @@ var actionKeys = jsonindex.NewKeys(map[string]int{
 const (
 	pathKey = iota
 	dataChangeKey
+	sizeKey
 	vectorKey
 	statsKey
 	partitionValuesKey
@@ -56,6 +58,7 @@ const (
 var fileKeys = jsonindex.NewKeys(map[string]int{
 	"path":            pathKey,
 	"dataChange":      dataChangeKey,
+	"size":            sizeKey,
 	"deletionVector":  vectorKey,
 	"stats":           statsKey,
 	"partitionValues": partitionValuesKey,
@@ -67,9 +70,7 @@ var vectorKeys = jsonindex.NewKeys(map[string]int{
 	"offset":         offsetKey,
 })
 
-// maxPathBytes limits the length of a path, so that the paths of a batch fit in an Arrow array. It is far more than
-// stores allow.
-const maxPathBytes = 16 << 10
+const maxPathBytes = fileline.MaxPathBytes
 
 // A Line is what a replay of the log needs from one line of a commit, found in a single pass. The slices refer to the
 // line's text or to memory of the Line. They are valid until the next Scan, and only as long as the text is.
@@ -84,8 +85,9 @@ type Line struct {
 	// PartitionValues is the JSON of that member of an add, remove or cdc. It is nil if there is none.
 	PartitionValues []byte
 
-	path, vector []byte // scratch
-	problem      string // what is wrong with a line that is valid JSON
+	sizeText           []byte // JSON of the file's size; nil if there is none
+	text, path, vector []byte // scratch
+	problem            string // what is wrong with a line that is valid JSON
 }
 
 // Scan parses one line. The line must be white space, or one JSON object in UTF-8 with one action. Otherwise a
@@ -99,6 +101,7 @@ func (l *Line) scan(text []byte, r *reader) error {
 	l.DataChange = false
 	l.DeletionVector = nil
 	l.PartitionValues = nil
+	l.sizeText = nil
 	l.problem = ""
 	i := jsonscan.Space(text, 0)
 	if i == len(text) {
@@ -134,6 +137,14 @@ func (l *Line) scan(text []byte, r *reader) error {
 	return &SyntaxError{Offset: ^i, Message: l.complaint(text, ^i)}
 }
 
+// size returns the size of the file that an add or remove is about, or -1 if it is missing or no integer.
+func (l *Line) size() int64 {
+	if size, ok := valuetext.Int(l.sizeText); ok {
+		return size
+	}
+	return -1
+}
+
 func (l *Line) fail(i int, problem string) int {
 	l.problem = problem
 	return ^i
@@ -163,6 +174,10 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 			return end
 		case id == dataChangeKey:
 			l.DataChange = c == 't'
+		case id == sizeKey && times[id] == 1:
+			end := jsonscan.SkipValue(s, i, jsonscan.Plain, jsonscan.MaxDepth-2)
+			l.sizeText = s[i:max(i, end):len(s)]
+			return end
 		case id == vectorKey:
 			l.DeletionVector = nil
 			if c != 'n' {
@@ -172,11 +187,7 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 			if r != nil && times[id] == 1 {
 				return r.statisticsString(s, i)
 			}
-			end := jsonindex.SkipCharacters(s, i+1)
-			if end >= 0 {
-				end++ // the closing quote
-			}
-			return end
+			return jsonindex.SkipString(s, i)
 		case id == partitionValuesKey:
 			return l.partitionValuesAt(s, i, r)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -100,10 +101,19 @@ type Views[Log, Head, CommitFile, Checkpoint any] struct {
 	Relist       func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
 }
 
-// Commits has functions of package deltalog, by which the index of files applies a commit.
+// Lines has a function of package colstats, by which package deltalog sums the sizes of files.
+type Lines[Line any] struct {
+	Size func(*Line) int64
+}
+
+// Commits has functions of package deltalog, by which the index of files applies a commit, and package conflict makes a
+// winner of a caller's data.
 type Commits[Commit any] struct {
+	AddKey        func(c *Commit, add int) filehash.Key
 	AddOffset     func(c *Commit, add int) int64
+	Detach        func(*Commit)
 	Hash          func(*Commit) uint64 // of its text
+	IsCheckpoint  func(*Commit) bool
 	RemovesBefore func(c *Commit, add int) int
 }
 
