@@ -320,7 +320,8 @@ func TestTheNameOfAnOperationDoesNotSpareReadingRows(t *testing.T) {
 func TestParseWinnerRefusesOtherFilesOfTheLog(t *testing.T) {
 	checksum := `{"tableSizeBytes":1,"numFiles":1,"protocol":{"minReaderVersion":1,"minWriterVersion":2}}`
 	for text, want := range map[string]string{
-		basicProtocol + "\n" + `{"checkpointMetadata":{"version":2}}`: "a checkpoint",
+		basicProtocol + "\n" + `{"checkpointMetadata":{"version":2}}`:      "a checkpoint",
+		basicProtocol + "\n" + `{"checkpoint\u004detadata":{"version":2}}`: "a checkpoint",
 		checksum:                           "a checksum file",
 		`{"commitInfo":{"readVersion":2}}`: "a later one",
 	} {

@@ -9,8 +9,9 @@ import (
 )
 
 var (
-	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
-	storeOps = bridge.Of[bridge.Stores[logstore.Store]]()
-	tailOps  = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
-	viewOps  = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
+	commitOps = bridge.Of[bridge.Commits[deltalog.Commit]]()
+	logOps    = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	storeOps  = bridge.Of[bridge.Stores[logstore.Store]]()
+	tailOps   = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+	viewOps   = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )

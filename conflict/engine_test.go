@@ -146,6 +146,26 @@ func TestParseWinnerCopiesTheCommit(t *testing.T) {
 	}
 }
 
+func TestAWinnerKeepsNothingOfItsCallersData(t *testing.T) {
+	buffer := sparkMerge(firstBatchFiles, firstBatchFiles) // several pieces
+	want := bytes.Clone(buffer)
+	w, err := ParseWinner(2, buffer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(buffer)
+	got := append(action.Append(nil, w.parsed.Info), '\n')
+	for i := range w.parsed.NumAdds() {
+		got = append(append(got, w.parsed.AddLine(i)...), '\n')
+	}
+	for _, r := range w.parsed.Removes {
+		got = append(action.Append(got, r), '\n')
+	}
+	if !bytes.Equal(got, want) {
+		t.Error("the winner differs from its commit")
+	}
+}
+
 func TestMistakesInReadsAreErrors(t *testing.T) {
 	table := metadataLine(eventsSchema)
 	winner := mustParseWinner(t, 2, events("w"))

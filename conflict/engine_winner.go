@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,12 +22,13 @@ type Winner struct{ parsed *winner }
 // It fails for a file without actions, for a checkpoint or a checksum file, and for a file that ends in the middle of
 // an action. The format has no end marker, so the caller must make sure that no whole lines are missing.
 func ParseWinner(version int64, commit []byte) (*Winner, error) {
-	data := bytes.Join([][]byte{commit, make([]byte, readAheadBytes)}, nil) // Join doesn't clear its memory first
-	return parseWinner(version, data[:len(commit)])
+	w, err := parseWinner(version, commit)
+	if err != nil {
+		return nil, err
+	}
+	commitOps.Detach(w.parsed.Commit)
+	return w, nil
 }
-
-// readAheadBytes is spare capacity, with which the statistics of the last line are decoded as fast as the others.
-const readAheadBytes = 128
 
 // NewWinner returns the commit of a version that consists of the given actions, such as the Result.Actions that this
 // process has just committed. They must be all of the commit's actions, including its commitInfo if it has one.
@@ -53,7 +53,7 @@ func parseWinner(version int64, data []byte) (_ *Winner, err error) {
 	if err != nil {
 		return nil, errtext.Errorf("conflict: %w", err)
 	}
-	if err := checkIsCommit(commit, data); err != nil {
+	if err := checkIsCommit(commit); err != nil {
 		return nil, errtext.Errorf("conflict: version %d: %w", version, err)
 	}
 	if commit.Info != nil {
@@ -72,10 +72,10 @@ var errNoActions = errors.New("the commit has no action of the Delta protocol: p
 
 // checkIsCommit refuses data that is not the commit of its version. Other files of the log have names that begin with
 // the same number, and contain actions, too.
-func checkIsCommit(c *deltalog.Commit, data []byte) error {
+func checkIsCommit(c *deltalog.Commit) error {
 	const pass = "pass the file %s"
 	switch {
-	case isCheckpoint(data):
+	case commitOps.IsCheckpoint(c):
 		return fmt.Errorf("the data is a checkpoint, not a commit: "+pass, c.Entry.Name)
 	case c.Protocol != nil && slices.ContainsFunc(c.Protocol.Siblings, isChecksumMember):
 		return fmt.Errorf("the data is a checksum file, not a commit: "+pass, c.Entry.Name)
@@ -88,25 +88,6 @@ func checkIsCommit(c *deltalog.Commit, data []byte) error {
 		return fmt.Errorf("the commit has read version %d, so it is a later one: "+pass, *read, c.Entry.Name)
 	}
 	return nil
-}
-
-// isCheckpoint reports whether data has the action that every V2 checkpoint has, and that no commit may have.
-func isCheckpoint(data []byte) bool {
-	for {
-		i := bytes.Index(data, []byte(`Metadata"`)) // a capital letter is rare, so the search is fast
-		if i < 0 {
-			return false
-		}
-		start := bytes.LastIndexByte(data[:i], '\n') + 1
-		line, rest, _ := bytes.Cut(data[start:], []byte("\n"))
-		if bytes.Contains(line, []byte(`"checkpointMetadata"`)) {
-			a, _ := action.Parse(line) // the commit was parsed before
-			if _, ok := a.(*action.CheckpointMetadata); ok {
-				return true
-			}
-		}
-		data = rest
-	}
 }
 
 // isChecksumMember reports whether a member is one that a checksum file has beside the table's protocol.

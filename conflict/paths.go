@@ -264,16 +264,21 @@ func hasOneSpelling(path string) bool {
 	if _, rest, ok := strings.Cut(path, "://"); ok {
 		path = rest
 	}
-	return !strings.ContainsFunc(path, mayBeEscaped)
+	for i := range len(path) {
+		if !neverEscaped[path[i]] {
+			return false
+		}
+	}
+	return true
 }
 
-func mayBeEscaped(r rune) bool {
-	switch {
-	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
-		return false
+// neverEscaped marks the bytes that all writers leave as they are. Comparisons would be mispredicted in each UUID.
+var neverEscaped = func() (marks [256]bool) {
+	for _, c := range "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.=/" {
+		marks[c] = true
 	}
-	return r != '-' && r != '_' && r != '.' && r != '=' && r != '/'
-}
+	return marks
+}()
 
 // tookEffect reports whether a winner's removes took their files out of the table. Removes don't take effect if their
 // writer spells paths differently from the log. The rows that the winner moved are then in the table twice.

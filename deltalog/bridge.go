@@ -9,7 +9,10 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+var (
+	lineOps   = bridge.Of[bridge.Lines[colstats.Line]]()
+	replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+)
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
@@ -37,8 +40,11 @@ func init() {
 		Relist:       (*Log).relist,
 	})
 	bridge.Register(bridge.Commits[Commit]{
+		AddKey:        (*Commit).addKey,
 		AddOffset:     (*Commit).addOffset,
+		Detach:        (*Commit).detach,
 		Hash:          func(c *Commit) uint64 { return c.hash },
+		IsCheckpoint:  func(c *Commit) bool { return c.isCheckpoint },
 		RemovesBefore: (*Commit).removesBefore,
 	})
 }

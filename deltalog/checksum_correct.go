@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/zeebo/xxh3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -109,9 +109,9 @@ func (l *Log) checkOnlyLacksFiles(ctx context.Context, suspect, reference *segme
 // lacks, or has removed a file that right has. A checkpoint doesn't invent an add or a remove, so a commit may have
 // lost that line, and the checksum file may have been derived from that commit.
 func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatch, visit func(*action.Add)) error {
-	hash := func(k action.Key) xxh3.Uint128 { return s.replay.key([]byte(k.Path), []byte(k.DV)) }
-	unmatched := map[xxh3.Uint128]bool{} // the adds of s that right hasn't yielded yet
-	removed := map[xxh3.Uint128]bool{}
+	hash := func(k action.Key) filehash.Key { return filehash.KeyOf([]byte(k.Path), []byte(k.DV)) }
+	unmatched := map[filehash.Key]bool{} // the adds of s that right hasn't yielded yet
+	removed := map[filehash.Key]bool{}
 	for a, err := range s.briefAdds(ctx) {
 		if err != nil {
 			return err

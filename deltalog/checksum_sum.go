@@ -7,9 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
 
@@ -84,10 +83,10 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 		return err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
-	key := func(k action.Key) xxh3.Uint128 { return s.replay.key([]byte(k.Path), []byte(k.DV)) }
-	file := func(path string) xxh3.Uint128 { return key(action.Key{Path: action.CanonicalPath(path)}) }
-	var removed xxh3.Uint128
-	keys := map[xxh3.Uint128]xxh3.Uint128{} // for each known file: the key of its live add, or removed
+	key := func(k action.Key) filehash.Key { return filehash.KeyOf([]byte(k.Path), []byte(k.DV)) }
+	file := func(path string) filehash.Key { return key(action.Key{Path: action.CanonicalPath(path)}) }
+	var removed filehash.Key
+	keys := map[filehash.Key]filehash.Key{} // for each known file: the key of its live add, or removed
 	addAll := func(adds iter.Seq2[*action.Add, error]) error {
 		for a, err := range adds {
 			if err != nil {

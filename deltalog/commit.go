@@ -9,12 +9,15 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"unsafe"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -35,17 +38,19 @@ type Commit struct {
 	CDC      []*action.CDC
 	Unknown  []*action.Unknown
 
-	adds []addText
-	hash uint64 // of the text; see [ledger.Fingerprint]
+	adds         []addText
+	addCounts    fileCounts
+	hash         uint64 // of the text; see [ledger.Fingerprint]
+	isCheckpoint bool   // the text has the action that every V2 checkpoint has, and that no commit may have
 }
 
 // An addText is the text of an add in its commit. It is known to be valid JSON.
 type addText struct {
-	text       []byte
-	offset     int64 // in bytes
-	line       int
-	removes    int32 // how many removes come before it
-	dataChange bool
+	text    []byte
+	key     filehash.Key
+	offset  int64 // in bytes
+	line    int32
+	removes int32 // how many removes come before it
 }
 
 // Commit reads the commit of a version. The error matches [logstore.ErrNotFound] if the commit doesn't exist, or no
@@ -128,11 +133,12 @@ func parseCommit(
 		} else {
 			for _, add := range p.adds {
 				add.offset += offset
-				add.line += lines
+				add.line += int32(lines)
 				add.removes += int32(len(c.Removes))
 				c.adds = append(c.adds, add)
 			}
 		}
+		c.addCounts.includeAdds(p.counts)
 		for _, a := range p.actions {
 			c.put(a)
 		}
@@ -170,6 +176,7 @@ type parsedLines struct {
 	bytes   int64
 	lines   int
 	adds    []addText
+	counts  fileCounts      // of the adds
 	actions []action.Action // all actions except adds
 	batch   *colstats.Batch // the adds, if a builder was given for them and there is no error
 	err     error           // about the last line that was read
@@ -215,36 +222,49 @@ func parsePiece(
 			}
 			builder = nil
 		}
-		if p.err = scan(text); p.err != nil {
+		var a action.Action
+		if a, p.err = parseLine(text, scanned, scan); p.err != nil {
 			return p
 		}
-		if scanned.Kind == colstats.AddLine || scanned.Kind == colstats.RemoveLine {
-			if p.err = action.CheckInside(scanned.Path); p.err != nil {
-				return p
-			}
+		if _, ok := a.(*action.Remove); ok {
+			removes++
 		}
-		if scanned.Kind == colstats.AddLine {
+		if a != nil {
+			p.actions = append(p.actions, a)
+		} else if scanned.Kind == colstats.AddLine {
 			builder = nil      // the add is spelled differently, so the batch would lack it
 			if p.adds == nil { // lines of adds have similar lengths
 				p.adds = make([]addText, 0, len(data)/len(text)+1)
 			}
 			offset := int64(cap(data) - cap(text)) // both end where the array does
-			p.adds = append(p.adds, addText{text, offset, p.lines, removes, scanned.DataChange})
-			continue
-		}
-		switch a, err := action.Parse(text); {
-		case errors.Is(err, action.ErrEmpty):
-		case err != nil:
-			p.err = err
-			return p
-		default:
-			p.actions = append(p.actions, a)
-			if _, ok := a.(*action.Remove); ok {
-				removes++
-			}
+			key := filehash.KeyOf(scanned.Path, scanned.DeletionVector)
+			p.adds = append(p.adds, addText{text, key, offset, int32(p.lines), removes})
+			p.counts.count(colstats.AddLine, lineOps.Size(scanned), scanned.DataChange)
 		}
 	}
 	return p
+}
+
+// parseLine returns the action of a line. It returns nil for an empty object, and for an add, which scan leaves in
+// scanned. It refuses all lines that a replay refuses.
+func parseLine(text []byte, scanned *colstats.Line, scan func([]byte) error) (action.Action, error) {
+	if bytes.HasPrefix(text, []byte(`{"remove":`)) {
+		if r, ok := fileline.Parse(text).(*action.Remove); ok {
+			return r, action.CheckInside(unsafe.Slice(unsafe.StringData(r.Path), len(r.Path)))
+		}
+	}
+	err := scan(text)
+	if err == nil && (scanned.Kind == colstats.AddLine || scanned.Kind == colstats.RemoveLine) {
+		err = action.CheckInside(scanned.Path)
+	}
+	if err != nil || scanned.Kind == colstats.AddLine {
+		return nil, err
+	}
+	a, err := action.Parse(text)
+	if errors.Is(err, action.ErrEmpty) {
+		return nil, nil
+	}
+	return a, err
 }
 
 func (c *Commit) put(a action.Action) {
@@ -265,8 +285,26 @@ func (c *Commit) put(a action.Action) {
 		c.CDC = append(c.CDC, a)
 	case *action.Unknown:
 		c.Unknown = append(c.Unknown, a)
+	case *action.CheckpointMetadata:
+		c.isCheckpoint = true
 	}
 }
+
+// detach copies the lines of the adds, which are all that refers to the parsed data. The commit must not be shared yet.
+func (c *Commit) detach() {
+	lines := make([][]byte, len(c.adds)+1)
+	for i, add := range c.adds {
+		lines[i] = add.text
+	}
+	lines[len(c.adds)] = padding[:]
+	rest := bytes.Join(lines, nil) // Join doesn't clear its memory first
+	for i, add := range c.adds {
+		c.adds[i].text, rest = rest[:len(add.text)], rest[len(add.text):]
+	}
+}
+
+// padding gives the last line spare capacity, without which colstats would copy it.
+var padding [128]byte
 
 // NumAdds returns the number of adds.
 func (c *Commit) NumAdds() int { return len(c.adds) }
@@ -275,7 +313,7 @@ func (c *Commit) NumAdds() int { return len(c.adds) }
 func (c *Commit) Add(i int) (*action.Add, error) {
 	a, err := parse[*action.Add](c.adds[i].text)
 	if err != nil {
-		return nil, corrupt(c.Entry.Name, c.adds[i].line, err)
+		return nil, corrupt(c.Entry.Name, int(c.adds[i].line), err)
 	}
 	return a, nil
 }
@@ -309,7 +347,7 @@ func (c *Commit) Batches(
 		for _, add := range adds {
 			if err := b.AppendLine(add.text, &scanned); err != nil {
 				b.Flush().Release()
-				return nil, corrupt(c.Entry.Name, add.line, err)
+				return nil, corrupt(c.Entry.Name, int(add.line), err)
 			}
 		}
 		return b.Flush(), nil

@@ -39,7 +39,7 @@ func TestACommitInMemoryReadsLikeItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(read, parsed, cmp.AllowUnexported(Commit{}, addText{})); diff != "" {
+	if diff := cmp.Diff(read, parsed, cmp.AllowUnexported(Commit{}, addText{}, fileCounts{})); diff != "" {
 		t.Errorf("in memory (-file +memory):\n%s", diff)
 	}
 	i := 0
@@ -226,5 +226,27 @@ func TestListingsThatRaceWithCommits(t *testing.T) {
 	if files, err := Open(&racingListings{mem, CommitName(2), 2}, Options{}).Since(ctx, 0); len(files) != 3 ||
 		err != nil {
 		t.Errorf("%v, %v", files, err)
+	}
+}
+
+// Pieces of a commit are parsed apart, so what one of them finds must reach the whole.
+func TestSizeAfterALargeCommit(t *testing.T) {
+	const usual = `{"add":{"path":"a","size":2,"dataChange":true}}` + "\n"
+	const half = pieceBytes/len(usual) + 1
+	for middle, want := range map[string]*Size{
+		`{"add":{"path":"b","size":5,"dataChange":true}}`:  {Files: int64(2*half + 2), Bytes: int64(4*half + 15)},
+		`{"remove":{"path":"b","size":5}}`:                 {Files: int64(2 * half), Bytes: int64(4*half + 5)},
+		`{"add":{"path":"b","dataChange":true}}`:           nil,
+		`{"add":{"path":"b","size":5,"dataChange":false}}`: nil,
+	} {
+		data := strings.Repeat(usual, half) + middle + "\n" + strings.Repeat(usual, half)
+		c, err := ParseCommit(1, logstore.Entry{}, []byte(data))
+		if err != nil {
+			t.Fatal(err)
+		}
+		head, err := (&Head{Size: &Size{Files: 1, Bytes: 10}}).After(c)
+		if err != nil || !cmp.Equal(head.Size, want) {
+			t.Errorf("with %s: %v, %v, want %v", middle, head.Size, err, want)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -108,6 +109,9 @@ func metadataOf(ctx context.Context, c *checkpoint.Checkpoint, name string) (*ac
 
 // AddLine returns the i-th add as a line of JSON. The caller must not change it.
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
+
+// addKey returns the key of the i-th add's file.
+func (c *Commit) addKey(i int) filehash.Key { return c.adds[i].key }
 
 // addOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
 func (c *Commit) addOffset(i int) int64 { return c.adds[i].offset }

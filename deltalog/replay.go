@@ -3,12 +3,8 @@ package deltalog
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
-	"unsafe"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -21,7 +17,6 @@ import (
 // A replay records which file actions in the commits of a segment are still valid, because no later action replaced
 // them.
 type replay struct {
-	seed uint64
 	last *keyIndex // the last action for each key
 	// For each commit: the lines with valid adds and with valid removes.
 	adds, removes []lineSet
@@ -43,8 +38,7 @@ type replay struct {
 
 // newReplay returns the replay of no commits.
 func (l *Log) newReplay(lowMemory bool) *replay {
-	r := &replay{seed: rand.Uint64()} // random, so that an attacker can't prepare two paths with the same hash
-	r.last = new(keyIndex)
+	r := &replay{last: new(keyIndex)}
 	if lowMemory {
 		r.summaryChanges = []summaryChange{}
 	}
@@ -59,9 +53,7 @@ func (l *Log) newReplay(lowMemory bool) *replay {
 // next returns a replay of the commits, which continues r with the ones that r lacks. It doesn't change r.
 func (r *replay) next(commits []CommitFile) *replay {
 	n := len(commits)
-	next := &replay{
-		seed: r.seed, last: r.last.next(), shared: slices.Repeat([]bool{true}, len(r.adds)),
-	}
+	next := &replay{last: r.last.next(), shared: slices.Repeat([]bool{true}, len(r.adds))}
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
@@ -115,7 +107,7 @@ type infoAt struct {
 }
 
 type keyAt struct {
-	key xxh3.Uint128
+	key filehash.Key
 	at  place
 	add bool
 }
@@ -178,19 +170,6 @@ func (r *replay) own(commit int32) {
 	}
 }
 
-// key returns the identity of a file as a 128-bit hash. Two keys of a table practically never have the same hash by
-// chance.
-func (r *replay) key(path, deletionVector []byte) xxh3.Uint128 {
-	if len(deletionVector) == 0 { // most files; their paths aren't copied
-		return xxh3.HashString128Seed(action.ReplayPath(unsafe.String(unsafe.SliceData(path), len(path))), ^r.seed)
-	}
-	var stack [512]byte
-	text := action.AppendReplayPath(stack[:0], path)
-	text = append(text, 0)
-	text = append(text, deletionVector...)
-	return xxh3.Hash128Seed(text, r.seed)
-}
-
 // scan parses the lines of a chunk.
 func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
 	defer c.release()
@@ -206,10 +185,10 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
 			if err := action.CheckInside(line.Path); err != nil {
 				return f, corrupt(file, int(at.line), err)
 			}
-			f.keys = append(f.keys, keyAt{r.key(line.Path, line.DeletionVector), at, line.Kind == colstats.AddLine})
+			key := filehash.KeyOf(line.Path, line.DeletionVector)
+			f.keys = append(f.keys, keyAt{key, at, line.Kind == colstats.AddLine})
 			if r.summaryChanges != nil {
-				f.changes = append(f.changes,
-					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
+				f.changes = append(f.changes, fileChange(at, &line))
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:

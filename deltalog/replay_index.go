@@ -1,6 +1,6 @@
 package deltalog
 
-import "github.com/zeebo/xxh3"
+import "github.com/deltaskip/deltaskip/internal/base/filehash"
 
 // blockEntries is how many entries of a keyIndex are allocated together.
 const blockEntries = 1 << 10
@@ -17,7 +17,7 @@ type keyIndex struct {
 }
 
 type keyEntry struct {
-	key xxh3.Uint128
+	key filehash.Key
 	at  place
 }
 
@@ -26,7 +26,7 @@ func (x *keyIndex) entry(number uint32) *keyEntry {
 }
 
 // slot returns the slot of a key, or the free one that it would take.
-func (x *keyIndex) slot(key xxh3.Uint128) *uint32 {
+func (x *keyIndex) slot(key filehash.Key) *uint32 {
 	for i := key.Lo; ; i++ {
 		slot := &x.slots[i&uint64(len(x.slots)-1)]
 		if *slot == 0 || x.entry(*slot).key == key {
@@ -35,7 +35,7 @@ func (x *keyIndex) slot(key xxh3.Uint128) *uint32 {
 	}
 }
 
-func (x *keyIndex) get(key xxh3.Uint128) (place, bool) {
+func (x *keyIndex) get(key filehash.Key) (place, bool) {
 	for ; x != nil; x = x.base {
 		if x.len == 0 {
 			continue

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 )
 
 // seen returns the function that reports whether a commit has an action for a file of the checkpoint. It returns nil if
@@ -15,7 +16,7 @@ func (r *replay) seen() checkpoint.Seen {
 	r.filtering.Do(r.makeFilter)
 	filter := r.filter
 	return func(path, deletionVector []byte) bool {
-		key := r.key(path, deletionVector)
+		key := filehash.KeyOf(path, deletionVector)
 		if filter[key.Hi&uint64(len(filter)-1)]>>(key.Lo%64)&1 == 0 {
 			return false
 		}

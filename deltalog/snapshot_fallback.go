@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 )
 
 // A fallback holds a second snapshot of a version, from another checkpoint or from the commits alone. It is opened when
@@ -201,7 +202,7 @@ func (s *Snapshot) resume(ctx context.Context, failure error, delivered func(not
 	var keys keyIndex
 	err = delivered(func(path, vector []byte) {
 		// If a commit has replaced the checkpoint's action, the commit's action has yet to be delivered.
-		key := s.replay.key(path, vector)
+		key := filehash.KeyOf(path, vector)
 		if _, replaced := s.replay.last.get(key); !replaced {
 			keys.put(keyEntry{key: key})
 		}
@@ -213,7 +214,7 @@ func (s *Snapshot) resume(ctx context.Context, failure error, delivered func(not
 	rest.skip = s.skip
 	if keys.size() > 0 {
 		rest.skip = either(s.skip, func(path, vector []byte) bool {
-			_, ok := keys.get(s.replay.key(path, vector))
+			_, ok := keys.get(filehash.KeyOf(path, vector))
 			return ok
 		})
 	}

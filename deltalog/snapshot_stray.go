@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 )
 
 var errStrayRemove = errors.New("only the checkpoint shows whether the table still has that file")
@@ -24,7 +25,7 @@ func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 		if err := add.Scan(text); err != nil || len(add.DeletionVector) == 0 {
 			return err
 		}
-		at, ok := s.replay.last.get(s.replay.key(add.Path, nil))
+		at, ok := s.replay.last.get(filehash.KeyOf(add.Path, nil))
 		if !ok || at.commit <= addedBy || int(at.commit) >= len(removes) || !removes[at.commit].has(at.line) {
 			return nil
 		}

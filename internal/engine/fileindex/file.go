@@ -12,10 +12,14 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/logstore"
 )
+
+// A key identifies a file by its path and deletion vector (invariant 2).
+type key = filehash.Key
 
 // A file is an add of a commit.
 type file struct {
@@ -25,9 +29,9 @@ type file struct {
 	removed atomic.Int64 // the version that removed or replaced the file; math.MaxInt64 if none did
 
 	line atomic.Pointer[[]byte] // nil once it was dropped to free memory
-	// Where the line is in its commit, which has commitBytes. The hash shows whether the log still has that line.
+	// Where the line is in its commit, which has commitBytes.
 	offset, end, commitBytes int64
-	hash                     uint64
+	hash                     uint64 // of a dropped line; shows whether the log still has it
 }
 
 var lineSeed = maphash.MakeSeed()
@@ -46,28 +50,32 @@ func (f *file) lineBytes() int64 {
 	return 0
 }
 
+// dropLine frees the line. Readers use the hash only after they have seen that the line is gone.
+func (f *file) dropLine() {
+	if line := f.line.Load(); line != nil {
+		f.hash = lineHash(*line)
+		f.line.Store(nil)
+	}
+}
+
 // addedBy returns the files that a commit adds. Each has a copy of its line, so that it can be freed by itself.
-func addedBy(c *deltalog.Commit) ([]*file, error) {
+func addedBy(c *deltalog.Commit) []*file {
 	trust := colstats.Trust(0)
 	if c.Info != nil {
 		trust = colstats.TrustOf(c.Info.EngineInfo(), c.Info.Operation())
 	}
 	files := make([]*file, c.NumAdds())
-	var scanner colstats.Line
 	for i := range files {
 		line := c.AddLine(i)
-		k, err := keyOfAdd(line, &scanner)
-		if err != nil {
-			return nil, fmt.Errorf("version %d: %w", c.Version, err)
-		}
-		f := &file{key: k, trust: trust, added: c.Version, commitBytes: c.Entry.Size, hash: lineHash(line)}
+		f := &file{trust: trust, added: c.Version, commitBytes: c.Entry.Size}
+		f.key = commitOps.AddKey(c, i)
 		f.offset = commitOps.AddOffset(c, i)
 		f.end = f.offset + int64(len(line))
 		f.removed.Store(math.MaxInt64)
 		f.line.Store(new(bytes.Clone(line)))
 		files[i] = f
 	}
-	return files, nil
+	return files
 }
 
 // linesOf returns the lines of some files, which must be in log order. A dropped line is read again from its commit.

@@ -43,24 +43,23 @@ func (g *generation) applyTold(c *deltalog.Commit) error {
 	if ahead := c.Version - g.recent.version(); ahead > 1 && ahead <= maxBehind {
 		g.early[c.Version] = c
 	}
-	return g.apply(c)
+	g.apply(c)
+	return nil
 }
 
 // applyRead adds a commit from the log.
-func (g *generation) applyRead(c *deltalog.Commit) error {
+func (g *generation) applyRead(c *deltalog.Commit) {
 	logOps.State(g.log).Hazards.See(ForHazards(c)) // the owner may have skipped it
 	g.applying.Lock()
 	defer g.applying.Unlock()
 	g.untold[c.Version] = fingerprintOf(c)
-	return g.apply(c)
+	g.apply(c)
 }
 
 // apply adds a commit if it is the next one, and the early ones after it. The caller holds applying.
-func (g *generation) apply(c *deltalog.Commit) error {
+func (g *generation) apply(c *deltalog.Commit) {
 	for ; c != nil; c = g.early[g.recent.version()+1] {
-		if err := g.applyOne(c); err != nil {
-			return err
-		}
+		g.applyOne(c)
 	}
 	var bytes int64
 	for version, early := range g.early {
@@ -72,20 +71,19 @@ func (g *generation) apply(c *deltalog.Commit) error {
 	}
 	g.earlyBytes.Store(bytes)
 	g.shrink()
-	return nil
 }
 
 // applyOne adds the next commit, to the overflow if it doesn't fit. It ignores any other commit (invariant 3).
-func (g *generation) applyOne(c *deltalog.Commit) error {
+func (g *generation) applyOne(c *deltalog.Commit) {
 	v := g.recent.view.Load()
 	if c.Version != v.head.Version+1 {
-		return nil
+		return
 	}
 	if len(v.overflow) > 0 || !g.makeRoom(weightOf(c)) {
 		g.recent.skip(c)
-		return nil
+		return
 	}
-	return g.recent.apply(c)
+	g.recent.apply(c)
 }
 
 // catchUp moves the generation on to a version. gaps is the current Index.gaps.
@@ -172,9 +170,7 @@ func (g *generation) readUpTo(ctx context.Context, version int64, inFlight int, 
 		if err != nil {
 			return commitFailure(err)
 		}
-		if err := g.applyRead(c); err != nil {
-			return err
-		}
+		g.applyRead(c)
 		undecoded += c.Entry.Size
 		if undecoded > g.slack()/2 || c.Version == version {
 			g.decodeSegments(ctx, layouts)

@@ -37,9 +37,7 @@ func (g *generation) readOverflow(ctx context.Context, selections []*selection) 
 		if ledger.Compare(v.overflow[c.Version-first], fingerprintOf(c)) != ledger.Same {
 			return nil, fmt.Errorf("%w: %s has changed", errStale, c.Entry.Name)
 		}
-		if err := w.apply(c); err != nil {
-			return nil, err
-		}
+		w.apply(c)
 		if c.Version == last || w.full() {
 			w.advanceAll(ctx, selections, failed)
 			w = g.newWindow(c.Version)

@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
@@ -87,11 +88,8 @@ func newRecent(log *deltalog.Log, parts *deltalog.Parts, stats colstats.Options)
 func (r *recent) version() int64 { return r.view.Load().head.Version }
 
 // apply adds the next commit. There must be no overflow, and calls must not overlap.
-func (r *recent) apply(c *deltalog.Commit) error {
-	added, err := addedBy(c)
-	if err != nil {
-		return err
-	}
+func (r *recent) apply(c *deltalog.Commit) {
+	added := addedBy(c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v := *r.view.Load()
@@ -109,7 +107,6 @@ func (r *recent) apply(c *deltalog.Commit) error {
 	r.remove(&v, c.Removes[removed:])
 	r.addSegment(&v, added)
 	r.view.Store(&v)
-	return nil
 }
 
 // skip adds the next commit to the overflow.
@@ -142,7 +139,7 @@ func (v *view) moveHead(c *deltalog.Commit) {
 
 func (r *recent) remove(v *view, removes []*action.Remove) {
 	for _, remove := range removes {
-		r.record(v, keyOf([]byte(remove.Path), []byte(remove.DeletionVector.UniqueID())), nil)
+		r.record(v, filehash.KeyOf([]byte(remove.Path), []byte(remove.DeletionVector.UniqueID())), nil)
 	}
 }
 
@@ -215,7 +212,7 @@ func (r *recent) dropLines(bytes int64) {
 		for ; s.dropped < len(s.files) && v.lineBytes > bytes; s.dropped++ {
 			f := s.files[s.dropped]
 			v.lineBytes -= f.lineBytes()
-			f.line.Store(nil)
+			f.dropLine()
 		}
 	}
 	r.view.Store(&v)
@@ -240,5 +237,5 @@ func (r *recent) removedWithoutVector(add *action.Add, added int64) bool {
 	}
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.histories[keyOf([]byte(add.Path), nil)].stray > added
+	return r.histories[filehash.KeyOf([]byte(add.Path), nil)].stray > added
 }

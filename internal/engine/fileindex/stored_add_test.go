@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -184,7 +185,8 @@ func TestBothFormsOfAnAddAgreeWithItsText(t *testing.T) {
 		if !reflect.DeepEqual(must(storedadds.Parse(encoded.line)), adds[row].decoded) {
 			t.Errorf("%s became %s", text, encoded.line)
 		}
-		if encoded.key != must(keyOfAdd(text, &scanner)) {
+		commit := must(deltalog.ParseCommit(0, logstore.Entry{}, text))
+		if encoded.key != commitOps.AddKey(commit, 0) {
 			t.Errorf("%s has another key in a commit", text)
 		}
 	}
