@@ -2,11 +2,9 @@ package action
 
 import (
 	"bytes"
-	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // CommitInfo describes the origin of a commit, such as its engine and operation. It can be any JSON object. The
@@ -118,10 +116,15 @@ func (c *CommitInfo) text(name string) string {
 }
 
 func (c *CommitInfo) int64(name string) *int64 {
-	if v, ok := valuetext.Int(slices.Clip(c.Get(name))); ok {
-		return new(v)
+	value := c.Get(name)
+	if value == nil { // an error of strconv would allocate
+		return nil
 	}
-	return nil
+	v, err := strconv.ParseInt(string(value), 10, 64)
+	if err != nil {
+		return nil
+	}
+	return &v
 }
 
 func (c *CommitInfo) texts(name string) map[string]string {

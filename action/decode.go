@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
 
 // ErrCorrupt matches every error about bytes that are not valid actions.
@@ -52,7 +51,7 @@ func Parse(text []byte) (Action, error) { return new(decoder).parse(text) }
 
 func init() { fileline.Parse = parseLikeScanner }
 
-// decoders holds decoders for reuse. They escape to the heap, and are as large as a remove.
+// decoders holds decoders for reuse. Otherwise each remove of a commit would allocate one.
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
 // parseLikeScanner implements [fileline.Parse]. The scanner refuses only two things that Parse accepts: a long path,
@@ -146,8 +145,8 @@ type decoder struct {
 	nullIdentity bool // a member that identifies a file was null
 }
 
-// action reads the action that starts at text[at], and returns its end. The result reports invalid JSON, and d.err an
-// invalid member.
+// action reads the action that starts at text[at], and returns its end. The returned error reports invalid JSON.
+// An invalid member sets d.err.
 func (d *decoder) action(a Action, at int) (end int, err error) {
 	d.path = append(d.names[:0], a.Name())
 	d.at = at
@@ -257,8 +256,8 @@ func (d *decoder) optionalString(to **string) {
 func (d *decoder) int64(to *int64) { d.integer(to, 64) }
 
 func (d *decoder) integer(to *int64, bits int) {
-	v, ok := valuetext.Int(slices.Clip(d.value()))
-	if !ok || bits == 32 && v != int64(int32(v)) {
+	v, err := strconv.ParseInt(asString(d.value()), 10, bits)
+	if err != nil {
 		d.fail("%s is not a %d-bit integer", excerpt(d.value()), bits)
 		return
 	}
@@ -332,7 +331,7 @@ func (d *decoder) stringMap(to *map[string]*string) {
 			return
 		}
 		var value string
-		if d.string(&value); d.err == nil { // so the entry was counted
+		if d.string(&value); d.err == nil { // values has room, because the first pass counted each valid entry
 			values[0] = value
 			m[string(key)] = &values[0]
 			values = values[1:]

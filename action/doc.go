@@ -22,5 +22,5 @@ package action
 //     count as missing, like all doubtful statistics.
 //  4. Bytes from a table never cause a panic, and never allocate more than a small multiple of their length.
 //
-// Package internal/base/jsonscan reads the JSON. General JSON libraries are unsuitable: they match names in any letter
-// case, replace invalid UTF-8 and drop unknown fields.
+// Packages jsonscan and jsonindex of internal/base read the JSON. General JSON libraries are unsuitable: they match
+// names in any letter case, replace invalid UTF-8 and drop unknown fields.

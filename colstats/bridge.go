@@ -15,6 +15,5 @@ func init() {
 		BatchOf: batchOfKept,
 		KeysOf:  keptKeys,
 	})
-	bridge.Register(bridge.Lines[Line]{Size: (*Line).size})
 	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds})
 }

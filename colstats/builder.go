@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/fileline"
 )
 
 // ErrFull is returned by a Builder that holds MaxBatchLen files. Flush it first.
@@ -34,6 +35,7 @@ type Builder struct {
 	paths   text
 	lines   [][]byte // if Options.Lines is set; nil for files that were not appended as a line
 	stats   []byte   // scratch
+	skips   int      // how often NewBuilder has skipped the idle builder
 	foreign bool     // Options.OwnTrust doesn't apply to the next lines
 }
 
@@ -41,12 +43,17 @@ type Builder struct {
 // its statistics costs more than decoding.
 var idle sync.Pool
 
-// idleKinds is how many idle builders NewBuilder tries. Several layouts take turns, even within one check.
-const idleKinds = 4
+// Several layouts take turns, even within one check. So NewBuilder tries some idle builders, and puts back those that
+// don't serve. It drops the last one that it tries, so that the pool doesn't grow with each new layout. It also drops
+// one that it has often skipped, because putting a builder back keeps the garbage collector from freeing it.
+const (
+	maxTries = 4
+	maxSkips = 16
+)
 
 // NewBuilder returns an empty builder, often a reused one.
 func NewBuilder(layout *Layout, o Options) *Builder {
-	for tried := 1; tried <= idleKinds; tried++ {
+	for tries := 1; tries <= maxTries; tries++ {
 		b, ok := idle.Get().(*Builder)
 		if !ok {
 			break
@@ -54,10 +61,12 @@ func NewBuilder(layout *Layout, o Options) *Builder {
 		if b.serves(layout, o) {
 			b.layout = layout
 			b.o = o
+			b.skips = 0
 			b.foreign = false
 			return b
 		}
-		if tried < idleKinds { // the last one makes room for the new builder
+		b.skips++
+		if tries < maxTries && b.skips < maxSkips {
 			defer idle.Put(b)
 		}
 	}
@@ -121,7 +130,7 @@ func (b *Builder) commit(path []byte, own bool) {
 
 // Append adds one file. The error is ErrFull, or reports a path longer than any store allows.
 func (b *Builder) Append(f *File) error {
-	if len(f.Path) > maxPathBytes {
+	if len(f.Path) > fileline.MaxPathBytes {
 		return fmt.Errorf("colstats: a path of %d bytes is too long", len(f.Path))
 	}
 	if err := b.begin(); err != nil {

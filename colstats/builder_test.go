@@ -3,9 +3,11 @@ package colstats
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -144,6 +146,20 @@ func TestBuildersOfSeveralLayoutsAreReused(t *testing.T) {
 	}
 	if len(readers) > builders*3/4 { // under the race detector, a pool drops a quarter of what it gets
 		t.Errorf("%d readers for %d builders", len(readers), builders)
+	}
+}
+
+func TestAnUnusedBuilderIsFreed(t *testing.T) {
+	b := NewBuilder(newLayout(t, "s string"), Options{})
+	unused := weak.Make(b.reader)
+	b.Close()
+	layout := newLayout(t, "x long")
+	for range 2 * maxSkips {
+		NewBuilder(layout, Options{}).Close()
+		runtime.GC()
+	}
+	if unused.Value() != nil {
+		t.Error("the pool still has the builder")
 	}
 }
 

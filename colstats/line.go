@@ -45,7 +45,6 @@ var actionKeys = jsonindex.NewKeys(map[string]int{
 const (
 	pathKey = iota
 	dataChangeKey
-	sizeKey
 	vectorKey
 	statsKey
 	partitionValuesKey
@@ -58,7 +57,6 @@ const (
 var fileKeys = jsonindex.NewKeys(map[string]int{
 	"path":            pathKey,
 	"dataChange":      dataChangeKey,
-	"size":            sizeKey,
 	"deletionVector":  vectorKey,
 	"stats":           statsKey,
 	"partitionValues": partitionValuesKey,
@@ -69,8 +67,6 @@ var vectorKeys = jsonindex.NewKeys(map[string]int{
 	"pathOrInlineDv": pathOrInlineKey,
 	"offset":         offsetKey,
 })
-
-const maxPathBytes = fileline.MaxPathBytes
 
 // A Line is what a replay of the log needs from one line of a commit, found in a single pass. The slices refer to the
 // line's text or to memory of the Line. They are valid until the next Scan, and only as long as the text is.
@@ -85,7 +81,6 @@ type Line struct {
 	// PartitionValues is the JSON of that member of an add, remove or cdc. It is nil if there is none.
 	PartitionValues []byte
 
-	sizeText           []byte // JSON of the file's size; nil if there is none
 	text, path, vector []byte // scratch
 	problem            string // what is wrong with a line that is valid JSON
 }
@@ -101,7 +96,6 @@ func (l *Line) scan(text []byte, r *reader) error {
 	l.DataChange = false
 	l.DeletionVector = nil
 	l.PartitionValues = nil
-	l.sizeText = nil
 	l.problem = ""
 	i := jsonscan.Space(text, 0)
 	if i == len(text) {
@@ -137,14 +131,6 @@ func (l *Line) scan(text []byte, r *reader) error {
 	return &SyntaxError{Offset: ^i, Message: l.complaint(text, ^i)}
 }
 
-// size returns the size of the file that an add or remove is about, or -1 if it is missing or no integer.
-func (l *Line) size() int64 {
-	if size, ok := valuetext.Int(l.sizeText); ok {
-		return size
-	}
-	return -1
-}
-
 func (l *Line) fail(i int, problem string) int {
 	l.problem = problem
 	return ^i
@@ -168,16 +154,12 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 		switch c := jsonscan.At(s, i); {
 		case id == pathKey:
 			end := l.textAt(s, i, &l.Path, &l.path)
-			if end >= 0 && len(l.Path) > maxPathBytes {
+			if end >= 0 && len(l.Path) > fileline.MaxPathBytes {
 				return l.fail(i, "a path that is too long")
 			}
 			return end
 		case id == dataChangeKey:
 			l.DataChange = c == 't'
-		case id == sizeKey && times[id] == 1:
-			end := jsonscan.SkipValue(s, i, jsonscan.Plain, jsonscan.MaxDepth-2)
-			l.sizeText = s[i:max(i, end):len(s)]
-			return end
 		case id == vectorKey:
 			l.DeletionVector = nil
 			if c != 'n' {

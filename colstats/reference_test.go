@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/base/valuetext"
 )
@@ -431,7 +432,7 @@ func referenceLine(line []byte) (a referenceAction, ok bool) {
 			switch f.key {
 			case "path":
 				if a.path, hasPath = f.value.(string); !hasPath || strings.Contains(a.path, loneSurrogate) ||
-					len(a.path) > maxPathBytes {
+					len(a.path) > fileline.MaxPathBytes {
 					return a, false
 				}
 			case "dataChange":

@@ -166,6 +166,18 @@ func TestAWinnerKeepsNothingOfItsCallersData(t *testing.T) {
 	}
 }
 
+// The race detector reports a read beyond the commit, where the caller may be receiving the next one.
+func TestParseWinnerReadsNothingBehindTheCommit(t *testing.T) {
+	const line = `{"add":{"path":"a","deletionVector":{"storageType":"u","pathOrInlineDv":"v","offset":1}}}`
+	buffer := append([]byte(line), make([]byte, 64)...)
+	var receiving sync.WaitGroup
+	defer receiving.Wait()
+	receiving.Go(func() { copy(buffer[len(line):], line) })
+	if w, err := ParseWinner(2, buffer[:len(line)]); err != nil || string(w.parsed.AddLine(0)) != line {
+		t.Error(w, err)
+	}
+}
+
 func TestMistakesInReadsAreErrors(t *testing.T) {
 	table := metadataLine(eventsSchema)
 	winner := mustParseWinner(t, 2, events("w"))

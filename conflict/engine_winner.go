@@ -22,7 +22,7 @@ type Winner struct{ parsed *winner }
 // It fails for a file without actions, for a checkpoint or a checksum file, and for a file that ends in the middle of
 // an action. The format has no end marker, so the caller must make sure that no whole lines are missing.
 func ParseWinner(version int64, commit []byte) (*Winner, error) {
-	w, err := parseWinner(version, commit)
+	w, err := parseWinner(version, slices.Clip(commit)) // parsers may read into spare capacity
 	if err != nil {
 		return nil, err
 	}

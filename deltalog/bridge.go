@@ -9,10 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var (
-	lineOps   = bridge.Of[bridge.Lines[colstats.Line]]()
-	replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
-)
+var replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{

@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -39,7 +38,6 @@ type Commit struct {
 	Unknown  []*action.Unknown
 
 	adds         []addText
-	addCounts    fileCounts
 	hash         uint64 // of the text; see [ledger.Fingerprint]
 	isCheckpoint bool   // the text has the action that every V2 checkpoint has, and that no commit may have
 }
@@ -47,10 +45,13 @@ type Commit struct {
 // An addText is the text of an add in its commit. It is known to be valid JSON.
 type addText struct {
 	text    []byte
-	key     filehash.Key
 	offset  int64 // in bytes
 	line    int32
 	removes int32 // how many removes come before it
+	// Where text has the bytes of the path, if these alone identify the file. Otherwise pathAt isn't positive.
+	pathAt     int
+	pathBytes  int32
+	dataChange bool
 }
 
 // Commit reads the commit of a version. The error matches [logstore.ErrNotFound] if the commit doesn't exist, or no
@@ -138,7 +139,6 @@ func parseCommit(
 				c.adds = append(c.adds, add)
 			}
 		}
-		c.addCounts.includeAdds(p.counts)
 		for _, a := range p.actions {
 			c.put(a)
 		}
@@ -176,7 +176,6 @@ type parsedLines struct {
 	bytes   int64
 	lines   int
 	adds    []addText
-	counts  fileCounts      // of the adds
 	actions []action.Action // all actions except adds
 	batch   *colstats.Batch // the adds, if a builder was given for them and there is no error
 	err     error           // about the last line that was read
@@ -236,10 +235,13 @@ func parsePiece(
 			if p.adds == nil { // lines of adds have similar lengths
 				p.adds = make([]addText, 0, len(data)/len(text)+1)
 			}
-			offset := int64(cap(data) - cap(text)) // both end where the array does
-			key := filehash.KeyOf(scanned.Path, scanned.DeletionVector)
-			p.adds = append(p.adds, addText{text, key, offset, int32(p.lines), removes})
-			p.counts.count(colstats.AddLine, lineOps.Size(scanned), scanned.DataChange)
+			add := addText{text: text, line: int32(p.lines), removes: removes, dataChange: scanned.DataChange}
+			add.offset = int64(cap(data) - cap(text)) // both end where the array does
+			if len(scanned.DeletionVector) == 0 {
+				add.pathAt = bytes.Index(text, scanned.Path)
+				add.pathBytes = int32(len(scanned.Path))
+			}
+			p.adds = append(p.adds, add)
 		}
 	}
 	return p
@@ -296,15 +298,12 @@ func (c *Commit) detach() {
 	for i, add := range c.adds {
 		lines[i] = add.text
 	}
-	lines[len(c.adds)] = padding[:]
-	rest := bytes.Join(lines, nil) // Join doesn't clear its memory first
+	lines[len(c.adds)] = make([]byte, 128) // spare capacity, without which colstats would copy the last line
+	rest := bytes.Join(lines, nil)         // Join doesn't clear its memory first
 	for i, add := range c.adds {
 		c.adds[i].text, rest = rest[:len(add.text)], rest[len(add.text):]
 	}
 }
-
-// padding gives the last line spare capacity, without which colstats would copy it.
-var padding [128]byte
 
 // NumAdds returns the number of adds.
 func (c *Commit) NumAdds() int { return len(c.adds) }

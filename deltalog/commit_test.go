@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/schema"
@@ -39,7 +40,7 @@ func TestACommitInMemoryReadsLikeItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(read, parsed, cmp.AllowUnexported(Commit{}, addText{}, fileCounts{})); diff != "" {
+	if diff := cmp.Diff(read, parsed, cmp.AllowUnexported(Commit{}, addText{})); diff != "" {
 		t.Errorf("in memory (-file +memory):\n%s", diff)
 	}
 	i := 0
@@ -229,24 +230,22 @@ func TestListingsThatRaceWithCommits(t *testing.T) {
 	}
 }
 
-// Pieces of a commit are parsed apart, so what one of them finds must reach the whole.
-func TestSizeAfterALargeCommit(t *testing.T) {
-	const usual = `{"add":{"path":"a","size":2,"dataChange":true}}` + "\n"
-	const half = pieceBytes/len(usual) + 1
-	for middle, want := range map[string]*Size{
-		`{"add":{"path":"b","size":5,"dataChange":true}}`:  {Files: int64(2*half + 2), Bytes: int64(4*half + 15)},
-		`{"remove":{"path":"b","size":5}}`:                 {Files: int64(2 * half), Bytes: int64(4*half + 5)},
-		`{"add":{"path":"b","dataChange":true}}`:           nil,
-		`{"add":{"path":"b","size":5,"dataChange":false}}`: nil,
-	} {
-		data := strings.Repeat(usual, half) + middle + "\n" + strings.Repeat(usual, half)
-		c, err := ParseCommit(1, logstore.Entry{}, []byte(data))
-		if err != nil {
-			t.Fatal(err)
-		}
-		head, err := (&Head{Size: &Size{Files: 1, Bytes: 10}}).After(c)
-		if err != nil || !cmp.Equal(head.Size, want) {
-			t.Errorf("with %s: %v, %v, want %v", middle, head.Size, err, want)
+func TestTheKeyOfAnAddIsThatOfReplay(t *testing.T) {
+	const vector = `,"deletionVector":{"storageType":"u","pathOrInlineDv":"v","offset":1}`
+	for _, path := range []string{"", "a", "{", "add", "d=1/f.parquet", `\u0061`, `a\/b`, `\\`, `\"`, "./a//b", "/a"} {
+		for _, more := range []string{"", vector} {
+			text := []byte(`{"add":{"path":"` + path + `"` + more + `}}`)
+			c, err := ParseCommit(1, logstore.Entry{}, text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			add, err := c.Add(0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.addKey(0) != filehash.KeyOf([]byte(add.Path), []byte(add.DeletionVector.UniqueID())) {
+				t.Errorf("%s has another key", text)
+			}
 		}
 	}
 }

@@ -230,11 +230,6 @@ type changingLine struct {
 	dataChange bool
 }
 
-// fileChange returns the change of an add or remove.
-func fileChange(at place, line *colstats.Line) changingLine {
-	return changingLine{commit: at.commit, kind: line.Kind, size: lineOps.Size(line), dataChange: line.DataChange}
-}
-
 // changesIn parses the lines of a chunk.
 func changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
 	defer c.release()
@@ -242,12 +237,12 @@ func changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
 	var line colstats.Line
 	for at, text := range c.lines() {
 		err := line.Scan(text)
-		change := changingLine{commit: at.commit}
+		change := changingLine{commit: at.commit, kind: line.Kind, dataChange: line.DataChange}
 		if err == nil {
 			switch line.Kind {
 			case colstats.AddLine, colstats.RemoveLine:
 				err = action.CheckInside(line.Path)
-				change = fileChange(at, &line)
+				change.size = sizeIn(text)
 			case colstats.CommitInfoLine, colstats.MetadataLine, colstats.ProtocolLine, colstats.TxnLine,
 				colstats.DomainMetadataLine:
 				if change.action, err = action.Parse(text); errors.Is(err, action.ErrEmpty) {

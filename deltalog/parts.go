@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
@@ -111,7 +112,15 @@ func metadataOf(ctx context.Context, c *checkpoint.Checkpoint, name string) (*ac
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
 
 // addKey returns the key of the i-th add's file.
-func (c *Commit) addKey(i int) filehash.Key { return c.adds[i].key }
+func (c *Commit) addKey(i int) filehash.Key {
+	add := &c.adds[i]
+	if add.pathAt > 0 {
+		return filehash.KeyOf(add.text[add.pathAt:][:add.pathBytes], nil)
+	}
+	var line colstats.Line
+	_ = line.Scan(add.text) // the same scanner has accepted the line
+	return filehash.KeyOf(line.Path, line.DeletionVector)
+}
 
 // addOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
 func (c *Commit) addOffset(i int) int64 { return c.adds[i].offset }

@@ -188,7 +188,8 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
 			key := filehash.KeyOf(line.Path, line.DeletionVector)
 			f.keys = append(f.keys, keyAt{key, at, line.Kind == colstats.AddLine})
 			if r.summaryChanges != nil {
-				f.changes = append(f.changes, fileChange(at, &line))
+				f.changes = append(f.changes,
+					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:

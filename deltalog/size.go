@@ -1,11 +1,13 @@
 package deltalog
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
 
 // A Size is the number of a table's files, and their total size.
@@ -30,7 +32,7 @@ type fileCounts struct {
 	rewrites                    bool // some add has dataChange false
 }
 
-// count counts an add or remove. size is negative if it is missing.
+// count counts an add or remove. size is that of [sizeIn].
 func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) {
 	sum, unsized := &t.removes, &t.unsizedRemoves
 	if kind == colstats.AddLine {
@@ -42,17 +44,35 @@ func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) 
 	*unsized = *unsized || size < 0
 }
 
-// includeAdds counts the adds of another part of the commit.
-func (t *fileCounts) includeAdds(part fileCounts) {
-	t.adds.Files += part.adds.Files
-	t.adds.Bytes += part.adds.Bytes
-	t.unsizedAdds = t.unsizedAdds || part.unsizedAdds
-	t.rewrites = t.rewrites || part.rewrites
+// sizeIn returns the size of the file that an add or remove is about, or -1 if it is missing. The line must be valid.
+func sizeIn(line []byte) int64 {
+	size := int64(-1)
+	member := func(key []byte, start, end int) error {
+		if string(key) != "size" {
+			return nil
+		}
+		if v, err := integer(line[start:end]); err == nil {
+			size = *v
+		}
+		return errStopped // writers put the size before the statistics, which are most of the line
+	}
+	if bytes.HasPrefix(line, []byte(`{"add":{`)) || bytes.HasPrefix(line, []byte(`{"remove":{`)) {
+		_, _ = jsonscan.Object(line, bytes.IndexByte(line, ':')+1, member)
+		return size
+	}
+	_, _ = jsonscan.Object(line, 0, func(_ []byte, start, _ int) error {
+		_, _ = jsonscan.Object(line, start, member)
+		return nil
+	})
+	return size
 }
 
 // fileCounts counts the commit's file actions.
 func (c *Commit) fileCounts() fileCounts {
-	t := c.addCounts
+	var t fileCounts
+	for _, a := range c.adds {
+		t.count(colstats.AddLine, sizeIn(a.text), a.dataChange)
+	}
 	for _, r := range c.Removes {
 		size := int64(-1)
 		if r.Size != nil {
@@ -93,31 +113,28 @@ func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
 	return size, err
 }
 
+// count counts the file of an add.
+func (s *Size) count(line []byte) {
+	s.Files++
+	s.Bytes += max(sizeIn(line), 0)
+}
+
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
 	var size Size
-	var line colstats.Line
-	count := func(add []byte) error {
-		err := line.Scan(add)
-		size.Files++
-		size.Bytes += max(lineOps.Size(&line), 0)
-		return err
-	}
 	if s.checkpoint != nil {
-		for add, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.replay.seen()) {
+		for line, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.replay.seen()) {
 			if err != nil {
 				return Size{}, errtext.Errorf("deltalog: %w", err)
 			}
-			if err := count(add); err != nil {
-				return Size{}, corrupt(s.segment.checkpoint.names[0], 0, err)
-			}
+			size.count(line)
 		}
 	}
 	for c, err := range s.live(s.replay.adds)(ctx) {
 		if err != nil {
 			return Size{}, err
 		}
-		for _, add := range c.lines() {
-			_ = count(add) // the replay has accepted the line
+		for _, line := range c.lines() {
+			size.count(line)
 		}
 		c.release()
 	}

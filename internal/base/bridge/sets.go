@@ -101,11 +101,6 @@ type Views[Log, Head, CommitFile, Checkpoint any] struct {
 	Relist       func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
 }
 
-// Lines has a function of package colstats, by which package deltalog sums the sizes of files.
-type Lines[Line any] struct {
-	Size func(*Line) int64
-}
-
 // Commits has functions of package deltalog, by which the index of files applies a commit, and package conflict makes a
 // winner of a caller's data.
 type Commits[Commit any] struct {

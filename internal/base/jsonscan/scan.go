@@ -310,7 +310,7 @@ func skipASCII(s []byte, i int) int {
 }
 
 // nested reads an array or object. If read is not nil, it takes the place of SkipValue for each element or member. It
-// gets the key as it stands between its quotes (nil in arrays), whether it has no escapes, and the start of the value.
+// gets the key as it stands between its quotes (nil in arrays), whether the key has no escapes, and the value's start.
 func nested(s []byte, i int, quote byte, depth int, read func(key []byte, plainKey bool, start int) int) int {
 	if depth == 0 {
 		return ^i

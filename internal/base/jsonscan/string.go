@@ -1,6 +1,7 @@
 package jsonscan
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/bits"
@@ -48,7 +49,7 @@ func Unescape(dst, text []byte) (out []byte, broken bool) {
 			i++
 			n++
 		case text[i+1] != 'u':
-			out[n] = escaped[text[i+1]]
+			out[n] = cmp.Or(escaped[text[i+1]], text[i+1]) // a quote, a slash or a backslash stands for itself
 			i += 2
 			n++
 		default:
@@ -63,8 +64,8 @@ func Unescape(dst, text []byte) (out []byte, broken bool) {
 	return out[:n], false
 }
 
-// escaped has the character that each short escape stands for, by the byte after its backslash.
-var escaped = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
+// escaped has the control characters that have a short escape, by the letter after its backslash.
+var escaped = [256]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
 
 // unicodeEscape decodes an escape \uXXXX. text starts with the XXXX, and may go on with the other half of a surrogate
 // pair. It returns the character and the number of bytes read, which is 0 for half a pair.

@@ -56,7 +56,7 @@ func (r *recent) merge(v *view, expired int64, segments ...*segment) *segment {
 	for _, s := range segments {
 		p := part{facts: s.facts, rows: make([][]int32, len(s.files)/chunkFiles+1)}
 		for i, f := range s.files {
-			if expired >= 0 && f.removed.Load() <= expired { // the load mostly misses the cache
+			if expired >= 0 && f.removed.Load() <= expired { // the load usually misses the CPU cache
 				r.forget(v, f)
 				continue
 			}
