@@ -37,7 +37,7 @@ func comparisons(dir string) []comparison {
 		{goCommand("run ./listing -shapes ^both$ -from disk", listing), disk.rows},
 		{goCommand("run ./listing -shapes ^both$ -from bucket -away 30ms -line 1", listing), bucket.rows},
 		{goCommand("run ./loads -minio -line 0 -tables narrow -rounds 3 -step ^upsert-1000$", loads), upsertRows},
-		{goCommand("test ../../conflict -run ^$ -bench Engine$/winner=bytes-and-sql$ -count 5"), checkRows},
+		{goCommand("test ../../conflict -run ^$ -bench SparkWinner/adds=5$/removes=5$/step=check -count 5"), checkRows},
 	}
 }
 

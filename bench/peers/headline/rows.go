@@ -17,7 +17,7 @@ const (
 	bucketTask = "list them from a bucket, 30 ms away at 1 Gbit/s: mean of 12 reads"
 	worstTask  = "the same, in deltaskip's worst read"
 	upsertTask = "upsert single rows from 1,000 goroutines, 50 ms from the store"
-	checkTask  = "parse a commit of ten files and a read's SQL, and check for a conflict"
+	checkTask  = "parse Spark's MERGE of five adds and five removes and a read's SQL, and check for a conflict"
 )
 
 // A row is a line of the README's table.

@@ -35,9 +35,9 @@ var outputs = []string{
 | upsert-1000, delta-rs | 900 |
 | upsert-1000, delta-rs | 2,000 |
 `,
-	`BenchmarkEngine/winner=bytes-and-sql-2  100  90000 ns/op  512 B/op
-BenchmarkEngine/winner=bytes-and-sql-2  100  20400 ns/op  512 B/op
-BenchmarkEngine/winner=bytes-and-sql-2  100  19000 ns/op  512 B/op
+	`BenchmarkSparkWinner/adds=5/removes=5/step=check-2  100  90000 ns/op  512 B/op
+BenchmarkSparkWinner/adds=5/removes=5/step=check-2  100  20400 ns/op  512 B/op
+BenchmarkSparkWinner/adds=5/removes=5/step=check-2  100  19000 ns/op  512 B/op
 `,
 }
 
