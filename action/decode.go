@@ -57,9 +57,12 @@ var decoders = sync.Pool{New: func() any { return new(decoder) }}
 // parseLikeScanner implements [fileline.Parse]. The scanner refuses only two things that Parse accepts: a long path,
 // and a null for a member that identifies a file, beside a duplicate that has a value.
 func parseLikeScanner(text []byte) any {
+	if len(text) > fileline.MaxPathBytes {
+		return nil
+	}
 	d := decoders.Get().(*decoder)
 	a, err := d.parse(text)
-	if err != nil || d.nullIdentity || len(text) > fileline.MaxPathBytes {
+	if err != nil || d.nullIdentity {
 		a = nil
 	}
 	*d = decoder{}
