@@ -51,7 +51,7 @@ func styledBlock(rng *rand.Rand, n int) []byte {
 		switch {
 		case made == 0 || rng.IntN(100) < st.literals:
 			length = min(length, longestLiteral)
-			block = append(block, byte(length-1)<<2|literal)
+			block = append(block, byte(length-1)<<2+literal)
 			for range length {
 				block = append(block, byte(rng.Uint32()))
 			}
@@ -181,8 +181,8 @@ func TestFencedMargins(t *testing.T) {
 		plenty   = 2 * farthest
 	)
 	text := statistics(rand.New(rand.NewPCG(1, 2)), 60)
-	longestLiteral := append([]byte{59<<2 | literal}, text...)
-	usualLiteral := append([]byte{31<<2 | literal}, text[:32]...)
+	longestLiteral := append([]byte{59<<2 + literal}, text...)
+	usualLiteral := append([]byte{31<<2 + literal}, text[:32]...)
 	longestCopy := []byte{63<<2 | copy2, 100, 0}
 	noPairs := bytes.Repeat([]byte{copy2, 1, 0}, 10) // after these, four elements share a check
 	srcRoom := fence.New(t, farthest)
