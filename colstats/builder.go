@@ -43,9 +43,9 @@ type Builder struct {
 // its statistics costs more than decoding.
 var idle sync.Pool
 
-// Several layouts take turns, even within one check. So NewBuilder tries some idle builders, and puts back those that
-// don't serve. It drops the last one that it tries, so that the pool doesn't grow with each new layout. It also drops
-// one that it has often skipped, because putting a builder back keeps the garbage collector from freeing it.
+// One check needs builders for several layouts. So NewBuilder tries up to maxTries idle builders, and returns the
+// unsuitable ones to the pool. It drops the last one that it tries, so that the pool doesn't grow with each new layout.
+// It also drops a builder after maxSkips, because each return to the pool delays its garbage collection.
 const (
 	maxTries = 4
 	maxSkips = 16

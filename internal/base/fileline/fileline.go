@@ -1,5 +1,5 @@
-// Package fileline has what the two parsers of adds and removes share: action.Parse, and colstats.Line, which scans
-// every line of the log. Package bridge can't connect them, because it imports package action.
+// Package fileline has what the two parsers of adds and removes share: action.Parse, and the scanner colstats.Line.
+// Package bridge can't connect them, because it imports package action.
 package fileline
 
 // MaxPathBytes limits the length of a path in the log, so that the paths of a batch fit in an Arrow array. It is far
