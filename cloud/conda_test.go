@@ -41,8 +41,11 @@ func minioWithTLS() (*url.URL, error) {
 	return url.Parse(httptest.NewTLSServer(&proxy{server: base, plan: func(*http.Request) fault { return none }}).URL)
 }
 
+// minioDrive returns the folder in which MinIO has its buckets.
+var minioDrive = sync.OnceValues(scratch)
+
 func minio() (*url.URL, error) {
-	dir, err := scratch()
+	dir, err := minioDrive()
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +54,8 @@ func minio() (*url.URL, error) {
 		"MINIO_ROOT_PASSWORD=" + serverCredentials["AWS_SECRET_ACCESS_KEY"],
 		"MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off",
 	}
-	return commandWith(env, "/minio/health/ready", filepath.Join(conda, "minio"), "server", "--quiet", "--address",
+	// The route health/ready answers 200 while the server still refuses requests with 503.
+	return commandWith(env, "/minio/health/cluster", filepath.Join(conda, "minio"), "server", "--quiet", "--address",
 		"127.0.0.1:PORT", "--console-address", "127.0.0.1:0", dir)
 }
 

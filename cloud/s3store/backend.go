@@ -39,6 +39,7 @@ type backend struct {
 	connections reconnecting
 
 	requesterPays bool
+	lookAlike     bool // the server isn't Amazon's
 	equalParts    bool // see [objects.Traits]
 
 	checksum   types.ChecksumAlgorithm // of all writes; empty means Content-MD5
@@ -47,7 +48,8 @@ type backend struct {
 }
 
 func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
-	b := &backend{bucket: &bucket, requesterPays: o.RequesterPays, equalParts: isR2(aws.ToString(client.BaseEndpoint))}
+	b := &backend{bucket: &bucket, requesterPays: o.RequesterPays}
+	b.suit(aws.ToString(client.BaseEndpoint))
 	b.directory = strings.HasSuffix(bucket, "--x-s3") || strings.HasSuffix(bucket, "--xa-s3") // or its access point
 	if b.directory || client.RequestChecksumCalculation != aws.RequestChecksumCalculationWhenRequired {
 		b.checksum = types.ChecksumAlgorithmCrc32 // directory buckets don't support Content-MD5
@@ -84,6 +86,12 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 	}
 	b.client = s3.New(client)
 	return b, nil
+}
+
+// suit adapts the backend to the service at an endpoint. An empty endpoint changes nothing.
+func (b *backend) suit(endpoint string) {
+	b.lookAlike = b.lookAlike || endpoint != "" && !isAmazon(endpoint)
+	b.equalParts = b.equalParts || isR2(endpoint)
 }
 
 // markedCredentials marks the errors of a provider by [objects.NoCredential].
@@ -231,19 +239,23 @@ func (b *backend) Read(
 
 func (b *backend) Put(ctx context.Context, key string, data []byte, c objects.Condition) (etag string, err error) {
 	in := &s3.PutObjectInput{
-		Bucket: b.bucket, Key: &key, IfNoneMatch: ifNoneMatch(c),
-		Body: bytes.NewReader(data), ContentLength: aws.Int64(int64(len(data))),
+		Bucket: b.bucket, Key: &key, IfNoneMatch: ifNoneMatch(c), ContentLength: aws.Int64(int64(len(data))),
 		ChecksumAlgorithm: b.checksum, ContentMD5: b.contentMD5(data),
 		ServerSideEncryption: b.encryption, SSEKMSKeyId: b.kmsKey,
 	}
 	if strings.HasSuffix(key, ".json") {
 		in.ContentType = aws.String("application/json")
 	}
-	o, err := b.client.PutObject(ctx, in, once, hashOnce(in.ContentMD5))
-	if err != nil {
-		return "", b.writeError(c, err)
+	for try := 1; ; try++ {
+		in.Body = bytes.NewReader(data)
+		o, err := b.client.PutObject(ctx, in, once, hashOnce(in.ContentMD5))
+		if err == nil {
+			return aws.ToString(o.ETag), nil
+		}
+		if try == deniedTries || !b.denialMayPass(err) {
+			return "", b.writeError(c, err)
+		}
 	}
-	return aws.ToString(o.ETag), nil
 }
 
 func ifNoneMatch(c objects.Condition) *string {

@@ -1,0 +1,80 @@
+package s3store
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A scripted client answers requests with a list of error codes, without any connection. An empty code is a success.
+type scripted struct {
+	codes  []string
+	bodies []string // of the requests
+}
+
+func (s *scripted) Do(r *http.Request) (*http.Response, error) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, err
+	}
+	code := s.codes[min(len(s.bodies), len(s.codes)-1)]
+	s.bodies = append(s.bodies, string(body))
+	if code == "" {
+		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
+	}
+	statuses := map[string]int{
+		"AccessDenied": 403, "InvalidAccessKeyId": 403, "PreconditionFailed": 412, "InternalError": 500,
+	}
+	answer := io.NopCloser(strings.NewReader("<Error><Code>" + code + "</Code></Error>"))
+	return &http.Response{StatusCode: statuses[code], Header: http.Header{}, Body: answer, Request: r}, nil
+}
+
+// Only a denial by a look-alike leads to another request for a commit, and the last answer counts.
+func TestDeniedCommitsOfLookAlikes(t *testing.T) {
+	const denied = "AccessDenied"
+	lookAlike := aws.String("http://127.0.0.1:1")
+	amazon := aws.String("https://s3.us-east-1.amazonaws.com")
+	for name, tt := range map[string]struct {
+		endpoint *string
+		codes    []string
+		want     error
+	}{
+		"no denial":             {lookAlike, []string{""}, nil},
+		"denied twice":          {lookAlike, []string{denied, denied, ""}, nil},
+		"denied for good":       {lookAlike, []string{denied, denied, denied}, logstore.ErrDenied},
+		"then taken":            {lookAlike, []string{denied, "PreconditionFailed"}, logstore.ErrExists},
+		"then in doubt":         {lookAlike, []string{denied, "InternalError"}, logstore.ErrOutcomeUnknown},
+		"a wrong key":           {lookAlike, []string{"InvalidAccessKeyId"}, logstore.ErrDenied},
+		"Amazon":                {nil, []string{denied}, logstore.ErrDenied},
+		"an endpoint of Amazon": {amazon, []string{denied}, logstore.ErrDenied},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := &scripted{codes: tt.codes}
+			store, err := New(s3.New(s3.Options{
+				HTTPClient: server, BaseEndpoint: tt.endpoint, Region: "us-east-1", UsePathStyle: true,
+				Credentials:                aws.AnonymousCredentials{},
+				RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
+			}), "lake", "t", Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer store.Close()
+
+			err = store.PutIfAbsent(t.Context(), deltalog.CommitName(1), []byte("{}"))
+			if !errors.Is(err, tt.want) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+			if strings.Join(server.bodies, "") != strings.Repeat("{}", len(tt.codes)) {
+				t.Errorf("sent %q, want the whole commit %d times", server.bodies, len(tt.codes))
+			}
+		})
+	}
+}
