@@ -63,7 +63,8 @@ func Start(dir string) (*Server, error) {
 		return nil, err
 	}
 	for range 300 {
-		if r, err := http.Get("http://" + s.Address + "/minio/health/ready"); err == nil {
+		// The route health/ready answers 200 while the server still refuses requests with 503.
+		if r, err := http.Get("http://" + s.Address + "/minio/health/cluster"); err == nil {
 			r.Body.Close()
 			if r.StatusCode == http.StatusOK {
 				return s, nil
