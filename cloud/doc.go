@@ -23,9 +23,9 @@ package cloud
 //
 // Invariants:
 //
-//  1. A commit is sent once, without the libraries' retries. If the first response were lost, a retry would report
-//     "exists already" for a write that succeeded. The caller knows the transaction and decides what to do about a lost
-//     response. Only a commit that the server has rejected may be sent again.
+//  1. A commit is sent again only if the server has rejected it, so the libraries' retries are off. If the first
+//     response were lost, a retry would report "exists already" for a write that succeeded. The caller knows the
+//     transaction and decides what to do about a lost response.
 //  2. A write fails with an error other than [logstore.ErrOutcomeUnknown] only if none of its requests has taken
 //     effect, or ever will.
 //  3. All other requests are repeated with backoff: reads, listings, deletes, and writes of other files. After a lost

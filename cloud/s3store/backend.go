@@ -39,7 +39,6 @@ type backend struct {
 	connections reconnecting
 
 	requesterPays bool
-	lookAlike     bool // the server isn't Amazon's
 	equalParts    bool // see [objects.Traits]
 
 	checksum   types.ChecksumAlgorithm // of all writes; empty means Content-MD5
@@ -48,8 +47,7 @@ type backend struct {
 }
 
 func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
-	b := &backend{bucket: &bucket, requesterPays: o.RequesterPays}
-	b.suit(aws.ToString(client.BaseEndpoint))
+	b := &backend{bucket: &bucket, requesterPays: o.RequesterPays, equalParts: isR2(aws.ToString(client.BaseEndpoint))}
 	b.directory = strings.HasSuffix(bucket, "--x-s3") || strings.HasSuffix(bucket, "--xa-s3") // or its access point
 	if b.directory || client.RequestChecksumCalculation != aws.RequestChecksumCalculationWhenRequired {
 		b.checksum = types.ChecksumAlgorithmCrc32 // directory buckets don't support Content-MD5
@@ -86,12 +84,6 @@ func newBackend(client s3.Options, bucket string, o Options) (*backend, error) {
 	}
 	b.client = s3.New(client)
 	return b, nil
-}
-
-// suit adapts the backend to the service at an endpoint. An empty endpoint changes nothing.
-func (b *backend) suit(endpoint string) {
-	b.lookAlike = b.lookAlike || endpoint != "" && !isAmazon(endpoint)
-	b.equalParts = b.equalParts || isR2(endpoint)
 }
 
 // markedCredentials marks the errors of a provider by [objects.NoCredential].
@@ -252,7 +244,7 @@ func (b *backend) Put(ctx context.Context, key string, data []byte, c objects.Co
 		if err == nil {
 			return aws.ToString(o.ETag), nil
 		}
-		if try == deniedTries || !b.denialMayPass(err) {
+		if try == deniedTries || !deniedByLookAlike(err) {
 			return "", b.writeError(c, err)
 		}
 	}

@@ -1,14 +1,17 @@
 package s3store
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	endpoints "github.com/aws/smithy-go/endpoints"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -37,13 +40,21 @@ func (s *scripted) Do(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: statuses[code], Header: http.Header{}, Body: answer, Request: r}, nil
 }
 
+// An ownResolver names an endpoint that a client's options don't show.
+type ownResolver struct{}
+
+func (ownResolver) ResolveEndpoint(context.Context, s3.EndpointParameters) (endpoints.Endpoint, error) {
+	return endpoints.Endpoint{URI: url.URL{Scheme: "http", Host: "127.0.0.1:1", Path: "/lake"}}, nil
+}
+
 // Only a denial by a look-alike leads to another request for a commit, and the last answer counts.
 func TestDeniedCommitsOfLookAlikes(t *testing.T) {
 	const denied = "AccessDenied"
-	lookAlike := aws.String("http://127.0.0.1:1")
-	amazon := aws.String("https://s3.us-east-1.amazonaws.com")
+	lookAlike := s3.Options{BaseEndpoint: aws.String("http://127.0.0.1:1")}
+	resolved := s3.Options{EndpointResolverV2: ownResolver{}}
+	amazon := s3.Options{BaseEndpoint: aws.String("https://s3.us-east-1.amazonaws.com")}
 	for name, tt := range map[string]struct {
-		endpoint *string
+		endpoint s3.Options
 		codes    []string
 		want     error
 	}{
@@ -53,13 +64,15 @@ func TestDeniedCommitsOfLookAlikes(t *testing.T) {
 		"then taken":            {lookAlike, []string{denied, "PreconditionFailed"}, logstore.ErrExists},
 		"then in doubt":         {lookAlike, []string{denied, "InternalError"}, logstore.ErrOutcomeUnknown},
 		"a wrong key":           {lookAlike, []string{"InvalidAccessKeyId"}, logstore.ErrDenied},
-		"Amazon":                {nil, []string{denied}, logstore.ErrDenied},
+		"by a resolver":         {resolved, []string{denied, ""}, nil},
+		"Amazon":                {s3.Options{}, []string{denied}, logstore.ErrDenied},
 		"an endpoint of Amazon": {amazon, []string{denied}, logstore.ErrDenied},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := &scripted{codes: tt.codes}
 			store, err := New(s3.New(s3.Options{
-				HTTPClient: server, BaseEndpoint: tt.endpoint, Region: "us-east-1", UsePathStyle: true,
+				BaseEndpoint: tt.endpoint.BaseEndpoint, EndpointResolverV2: tt.endpoint.EndpointResolverV2,
+				HTTPClient: server, Region: "us-east-1", UsePathStyle: true,
 				Credentials:                aws.AnonymousCredentials{},
 				RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 			}), "lake", "t", Options{})

@@ -172,7 +172,7 @@ func fromParameters(ctx context.Context, bucket string, q url.Values, o Options)
 	}
 	b.connections.own()
 	b.endpoint = endpoint
-	b.suit(endpoint)
+	b.equalParts = b.equalParts || isR2(endpoint)
 	return b, nil
 }
 

@@ -2,10 +2,12 @@ package s3store
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/awserr"
@@ -16,17 +18,23 @@ import (
 // once turns off the library's retries.
 func once(o *s3.Options) { o.RetryMaxAttempts = 1 }
 
-// deniedTries limits how often a write is sent while its denial may pass.
+// deniedTries is the maximum number of requests for a write that a look-alike of S3 denies.
+//
+// MinIO removes a folder with its last file, and answers AccessDenied to a concurrent write into that folder. The
+// answer is the same as for a missing permission, and a proxy may hide that the server is MinIO. A denied request had
+// no effect, so repeating it is safe for commits, too.
+//
+// CompleteMultipartUpload isn't repeated, because MinIO has deleted the parts' metadata by then.
 const deniedTries = 3
 
-// denialMayPass reports whether a write was denied by a server that may accept it at once. MinIO removes a folder with
-// its last file, and answers AccessDenied to a write that is creating a file in that folder. The answer is the same as
-// for a missing permission, and a proxy may hide that the server is MinIO. A denied request had no effect, so repeating
-// it is safe for commits, too.
-//
-// That doesn't help the last request of a multipart upload, because MinIO has forgotten the parts by then.
-func (b *backend) denialMayPass(err error) bool {
-	return b.lookAlike && awserr.Code(err) == "AccessDenied"
+// deniedByLookAlike reports whether a server other than Amazon's has answered AccessDenied. It looks at the request,
+// because a client's resolver may choose any endpoint.
+func deniedByLookAlike(err error) bool {
+	var r *awshttp.ResponseError
+	if awserr.Code(err) != "AccessDenied" || !errors.As(err, &r) || r.Response.Request == nil {
+		return false
+	}
+	return !isAmazon(r.Response.Request.URL.String())
 }
 
 // A quickRetryer repeats what the client's own retryer would, but without its waits of seconds. Package objects backs
