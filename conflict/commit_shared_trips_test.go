@@ -91,6 +91,33 @@ func TestAnOfferWakesTheCollectorOfItsProcess(t *testing.T) {
 	})
 }
 
+// A caller that came back before the queue had counted it would count twice, and the next group would wait in vain.
+func TestTheQueueCountsTheCallersOfAnOfferBeforeTheyGoOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t)
+		g := leading(t, storetest.Distant(o.store))
+		txn := o.txn("a", add("a"))
+		m, err := g.c.prepare(t.Context(), txn)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.caller = t.Context()
+		m.ticket = &ticket{ctx: t.Context(), done: make(chan struct{})}
+
+		outcome := g.commit([]*member{m})
+		select {
+		case <-m.ticket.done:
+			t.Error("the caller has its answer before the queue has counted it")
+		default:
+		}
+		outcome.Answer()
+		<-m.ticket.done
+		if m.err != nil || !m.committed.Shared {
+			t.Errorf("%+v, %v", m.committed, m.err)
+		}
+	})
+}
+
 func TestTheCallersOfAnOfferFormTheNextGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)

@@ -82,6 +82,9 @@ func (g *commitGroup) tryOffer(ctx context.Context) bool {
 		g.failAll(err)
 		return true
 	}
+	// If a member is refused, the group goes on, and the others must not wait for that.
+	refused := func(m *member) bool { return d.commits[g.idOf(m)] == nil }
+	g.holdsAnswers = !slices.ContainsFunc(g.members, refused)
 	for _, m := range slices.Clone(g.members) {
 		if commit := d.commits[g.idOf(m)]; commit != nil {
 			g.answerFound(ctx, m, &landedError{commit, g.idOf(m)})
