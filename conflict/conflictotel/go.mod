@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.26.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20270103133833-2d273c7b557f
+	github.com/deltaskip/deltaskip v0.0.0-20270103144209-29c2d359cd5b
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
