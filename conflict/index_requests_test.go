@@ -79,7 +79,13 @@ func countOps(sent []storetest.Request, op storetest.Op) (n int) {
 
 func TestCallsOfBeginShareAPoll(t *testing.T) {
 	onDistantTable(t, &storetest.Mem{}, 10, func(t *distantTable) {
+		// A poll waits for further calls only if the one before had several. These arrive during a poll, so all of them
+		// share the next one.
+		var first sync.WaitGroup
+		first.Go(func() { t.begin() })
+		synctest.Wait()
 		t.together(100, func(int) { t.begin() })
+		first.Wait()
 		for round := range 3 {
 			t.append(1)
 			trips, sent := t.together(100, func(int) { t.begin() })
