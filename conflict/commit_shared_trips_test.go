@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -91,29 +92,55 @@ func TestAnOfferWakesTheCollectorOfItsProcess(t *testing.T) {
 	})
 }
 
+// queued returns a member as the queue has it.
+func queued(t *testing.T, g *GroupCommitter, txn *Transaction) *member {
+	m, err := g.c.prepare(t.Context(), txn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.caller = t.Context()
+	m.ticket = &ticket{ctx: t.Context(), done: make(chan struct{})}
+	return m
+}
+
+func hasAnswer(m *member) bool {
+	select {
+	case <-m.ticket.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // A caller that came back before the queue had counted it would count twice, and the next group would wait in vain.
 func TestTheQueueCountsTheCallersOfAnOfferBeforeTheyGoOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)
 		g := leading(t, storetest.Distant(o.store))
-		txn := o.txn("a", add("a"))
-		m, err := g.c.prepare(t.Context(), txn)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.caller = t.Context()
-		m.ticket = &ticket{ctx: t.Context(), done: make(chan struct{})}
+		m := queued(t, g, o.txn("a", add("a")))
 
 		outcome := g.commit([]*member{m})
-		select {
-		case <-m.ticket.done:
+		if hasAnswer(m) {
 			t.Error("the caller has its answer before the queue has counted it")
-		default:
 		}
 		outcome.Answer()
 		<-m.ticket.done
 		if m.err != nil || !m.committed.Shared {
 			t.Errorf("%+v, %v", m.committed, m.err)
+		}
+	})
+}
+
+func TestAnAcceptedMemberOfAnOfferDoesNotWaitForARefusedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t)
+		g := leading(t, storetest.Distant(o.store))
+		wins := queued(t, g, replacing(t, o.store, "wins", 1))
+		loses := queued(t, g, replacing(t, o.store, "loses", 1))
+
+		defer g.commit([]*member{wins, loses}).Answer()
+		if !hasAnswer(wins) || !wins.committed.Shared || !errors.Is(loses.err, ErrConflict) {
+			t.Errorf("answered %t: %+v, and %v", hasAnswer(wins), wins.committed, loses.err)
 		}
 	})
 }

@@ -10,8 +10,11 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
 	endpoints "github.com/aws/smithy-go/endpoints"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -89,5 +92,16 @@ func TestDeniedCommitsOfLookAlikes(t *testing.T) {
 				t.Errorf("sent %q, want the whole commit %d times", server.bodies, len(tt.codes))
 			}
 		})
+	}
+}
+
+// A caller's own HTTP client may leave the request out of its responses.
+func TestADenialByAnUnknownHostIsFinal(t *testing.T) {
+	err := &awshttp.ResponseError{ResponseError: &smithyhttp.ResponseError{
+		Response: &smithyhttp.Response{Response: &http.Response{StatusCode: http.StatusForbidden}},
+		Err:      &smithy.GenericAPIError{Code: "AccessDenied"},
+	}}
+	if deniedByLookAlike(err) {
+		t.Error("the write would be repeated")
 	}
 }
