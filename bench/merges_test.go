@@ -148,25 +148,13 @@ type merger struct {
 	latencies []time.Duration // of these MERGEs
 }
 
-// A streaming store uploads a file under a condition while it is being made, as those of module cloud do. The simulated
-// bucket can't, so whole checkpoints would be in memory.
-type streaming struct {
-	*bucket.Connection
-	folder logstore.Creator
-}
-
-func (s streaming) Create(ctx context.Context, name string) (logstore.Upload, error) {
-	time.Sleep(storetest.Trip)
-	return s.folder.Create(ctx, name)
-}
-
 func openMerger(b *testing.B, dir string, counters int) *merger {
 	folder := must(logstore.OpenLocal(dir))
 	b.Cleanup(func() { folder.Close() })
 	m := &merger{model: make([]int, counters)}
 	count := func(bucket.Op, string, int64) { m.requests.Add(1) }
 	store := bucket.Over(folder).Connect(bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact, Sent: count})
-	m.log = deltalog.Open(streaming{store, folder}, deltalog.Options{})
+	m.log = deltalog.Open(store, deltalog.Options{})
 	m.index = must(conflict.OpenIndex(b.Context(), m.log, conflict.IndexOptions{Observer: &m.events}))
 	m.checkpointed.Store(m.index.Head().Version)
 	m.byIDs = must(conflict.Prepare(m.index.Head().Metadata, "id IN (?)"))

@@ -10,7 +10,7 @@ import (
 // partBytes is the size of the parts of an upload. A smaller file takes a single request.
 const partBytes = 5 << 20
 
-// Create implements [logstore.Creator].
+// Create implements [logstore.Creator]. The result is a [logstore.AbsentUpload], whatever store is behind the bucket.
 func (c *Connection) Create(ctx context.Context, name string) (logstore.Upload, error) {
 	if err := logstore.CheckName(name); err != nil {
 		return nil, err
@@ -18,38 +18,47 @@ func (c *Connection) Create(ctx context.Context, name string) (logstore.Upload, 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	u := &upload{c: c, ctx: ctx, name: name}
-	creator, ok := c.files.(logstore.Creator)
+	var stream logstore.Upload
+	if creator, ok := c.files.(logstore.Creator); ok {
+		var err error
+		if stream, err = creator.Create(context.WithoutCancel(ctx), name); err != nil {
+			return nil, err
+		}
+	}
+	behind, ok := stream.(logstore.AbsentUpload)
 	if !ok {
-		u.Upload = &buffer{files: c.files, name: name}
-		return u, nil
+		behind = &buffer{ctx: context.WithoutCancel(ctx), files: c.files, name: name, stream: stream}
 	}
-	var err error
-	if u.Upload, err = creator.Create(context.WithoutCancel(ctx), name); err != nil {
-		return nil, err
-	}
-	return u, nil
+	return &upload{behind: behind, c: c, ctx: ctx, name: name}, nil
 }
 
 // An upload is an object that is being written.
 type upload struct {
-	logstore.Upload
-	c    *Connection
-	ctx  context.Context
-	name string
-	size int64
+	behind logstore.AbsentUpload
+	c      *Connection
+	ctx    context.Context
+	name   string
+	size   int64
 }
+
+var _ logstore.AbsentUpload = (*upload)(nil)
 
 func (u *upload) Write(p []byte) (int, error) {
 	u.size += int64(len(p))
 	if err := carry(u.ctx, u.c.line.Up, int64(len(p))); err != nil {
 		return 0, err
 	}
-	return u.Upload.Write(p)
+	return u.behind.Write(p)
 }
 
 // Commit implements [logstore.Upload].
-func (u *upload) Commit() error {
+func (u *upload) Commit() error { return u.commit(Put, u.behind.Commit) }
+
+// CommitIfAbsent implements [logstore.AbsentUpload].
+func (u *upload) CommitIfAbsent() error { return u.commit(PutIfAbsent, u.behind.CommitIfAbsent) }
+
+// commit makes the requests of the upload. Only the last request has the kind op, because parts have no condition.
+func (u *upload) commit(op Op, publish func() error) error {
 	defer u.Discard()
 	if u.size > partBytes { // the start of the upload and its parts; only the last part isn't sent during Write
 		for range (u.size + partBytes - 1) / partBytes {
@@ -59,18 +68,43 @@ func (u *upload) Commit() error {
 			return err
 		}
 	}
-	return u.c.request(u.ctx, Put, u.name, u.size, func(context.Context) error { return u.Upload.Commit() })
+	return u.c.request(u.ctx, op, u.name, u.size, func(context.Context) error { return publish() })
 }
 
-// A buffer is the upload to a store that only takes whole files.
+// Discard implements [logstore.Upload].
+func (u *upload) Discard() { u.behind.Discard() }
+
+// A buffer is the upload to a store that needs the whole file for a conditional write.
 type buffer struct {
-	bytes.Buffer
-	files logstore.Store
-	name  string
+	ctx    context.Context
+	files  logstore.Store
+	name   string
+	data   bytes.Buffer
+	stream logstore.Upload // the store's own upload, which serves Commit; nil if the store can't stream
+}
+
+func (b *buffer) Write(p []byte) (int, error) {
+	b.data.Write(p)
+	if b.stream != nil {
+		return b.stream.Write(p)
+	}
+	return len(p), nil
 }
 
 // Commit implements [logstore.Upload].
-func (b *buffer) Commit() error { return b.files.Put(context.Background(), b.name, b.Bytes()) }
+func (b *buffer) Commit() error {
+	if b.stream != nil {
+		return b.stream.Commit()
+	}
+	return b.files.Put(b.ctx, b.name, b.data.Bytes())
+}
+
+// CommitIfAbsent implements [logstore.AbsentUpload].
+func (b *buffer) CommitIfAbsent() error { return b.files.PutIfAbsent(b.ctx, b.name, b.data.Bytes()) }
 
 // Discard implements [logstore.Upload].
-func (b *buffer) Discard() {}
+func (b *buffer) Discard() {
+	if b.stream != nil {
+		b.stream.Discard()
+	}
+}
