@@ -59,6 +59,15 @@ func counterOf(file *action.Add) (counter, value int, err error) {
 	return counter, value, nil
 }
 
+// A naming says how the files of a table show their counters.
+type naming struct {
+	path    func(counter, value int) string
+	counter func(*action.Add) (counter, value int, err error)
+}
+
+// hourlyNames is the naming of the table of createCounters.
+var hourlyNames = naming{path: counterPath, counter: counterOf}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -207,7 +216,7 @@ func appendCounter(rows *array.RecordBuilder, add *action.Add) {
 }
 
 // verifyCounters fails unless a new snapshot has exactly one file for each counter, with the wanted value.
-func verifyCounters(b *testing.B, dir string, want []int) {
+func verifyCounters(b *testing.B, dir string, names naming, want []int) {
 	s := must(openLog(b, dir, 0).Snapshot(b.Context(), deltalog.SnapshotOptions{}))
 	defer s.Close()
 	found := make([]int, len(want))
@@ -215,7 +224,7 @@ func verifyCounters(b *testing.B, dir string, want []int) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		counter, value, err := counterOf(file)
+		counter, value, err := names.counter(file)
 		if err != nil {
 			b.Fatal(err)
 		}

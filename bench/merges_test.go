@@ -27,7 +27,7 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// These environment variables configure BenchmarkMerges.
+// These environment variables configure BenchmarkMerges. BenchmarkLargeTable ignores the age.
 const (
 	lengthVariable = "DELTASKIP_BENCH_LENGTH" // of a run, such as 10m
 	ageVariable    = "DELTASKIP_BENCH_AGE"    // for how long the table has been busy, such as 6h
@@ -114,7 +114,7 @@ func BenchmarkMerges(b *testing.B) {
 				}
 				reportWithinLimits(b, metrics)
 			}
-			verifyCounters(b, dir, m.model)
+			verifyCounters(b, dir, m.names, m.model)
 		})
 	}
 }
@@ -129,7 +129,8 @@ func rateOf(b *testing.B, dir string, files, callers int, length time.Duration) 
 
 // A merger is a process that commits MERGEs.
 type merger struct {
-	log       *deltalog.Log
+	names     naming
+	log       *deltalog.Log // writes the checkpoints
 	index     *conflict.Index
 	committer *conflict.GroupCommitter
 	byIDs     *conflict.PreparedRead
@@ -151,7 +152,7 @@ type merger struct {
 func openMerger(b *testing.B, dir string, counters int) *merger {
 	folder := must(logstore.OpenLocal(dir))
 	b.Cleanup(func() { folder.Close() })
-	m := &merger{model: make([]int, counters)}
+	m := &merger{names: hourlyNames, model: make([]int, counters)}
 	count := func(bucket.Op, string, int64) { m.requests.Add(1) }
 	store := bucket.Over(folder).Connect(bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact, Sent: count})
 	m.log = deltalog.Open(store, deltalog.Options{})
@@ -169,7 +170,7 @@ func openMerger(b *testing.B, dir string, counters int) *merger {
 		}
 	}
 	m.committer = must(conflict.NewGroupCommitter(b.Context(), m.log, o))
-	if err := m.merge(b.Context()); err != nil { // the first selection scans a column
+	if err := m.merge(b.Context(), time.Now()); err != nil { // the first selection scans a column
 		b.Fatal(err)
 	}
 	return m
@@ -193,9 +194,8 @@ func (m *merger) maintain(b *testing.B, version int64) {
 	}
 }
 
-// merge adds one to two random counters.
-func (m *merger) merge(ctx context.Context) error {
-	began := time.Now()
+// merge adds one to two random counters. Its latency counts from the given time.
+func (m *merger) merge(ctx context.Context, began time.Time) error {
 	first := rand.IntN(len(m.model))
 	second := (first + 1 + rand.IntN(len(m.model)-1)) % len(m.model)
 	err := m.attempt(ctx, first, second)
@@ -225,13 +225,14 @@ func (m *merger) attempt(ctx context.Context, first, second int) error {
 	}
 	const dataChange = true
 	for _, file := range files {
-		counter, value, err := counterOf(file)
+		counter, value, err := m.names.counter(file)
 		if err != nil {
 			return err
 		}
 		successor := *file
-		successor.Path = counterPath(counter, value+1)
+		successor.Path = m.names.path(counter, value+1)
 		successor.DataChange = dataChange
+		successor.ModificationTime = time.Now().UnixMilli() // OpenCommitter would check that an old file exists
 		txn.Actions = append(txn.Actions, file.Removal(new(time.Now().UnixMilli()), dataChange), &successor)
 	}
 	time.Sleep(storetest.Trip)
@@ -265,7 +266,7 @@ func (m *merger) measure(b *testing.B, callers int, length time.Duration) map[st
 	for range callers {
 		running.Go(func() error {
 			for time.Since(start.at) < length {
-				if err := m.merge(ctx); err != nil {
+				if err := m.merge(ctx, time.Now()); err != nil {
 					return err
 				}
 			}

@@ -39,14 +39,19 @@ func benchmarkTransactions(b *testing.B, table string, known answers) {
 	}
 }
 
-// openCopy opens a copy of a table for one benchmark. It lies beside the table, because it consists of hard links.
-func openCopy(b *testing.B, table string) *merging.Committer {
+// folderBeside returns a temporary folder for a copy of a table. Hard links need both on the same volume.
+func folderBeside(b *testing.B, table string) string {
 	dir, err := os.MkdirTemp(filepath.Dir(table), filepath.Base(table)+partialSuffix)
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { os.RemoveAll(dir) })
-	c, err := merging.Open(b.Context(), table, dir, "p = ? AND id = ?")
+	return dir
+}
+
+// openCopy opens a copy of a table for one benchmark.
+func openCopy(b *testing.B, table string) *merging.Committer {
+	c, err := merging.Open(b.Context(), table, folderBeside(b, table), "p = ? AND id = ?")
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -31,7 +31,7 @@ type Committer struct {
 // Open links the log of a table into an empty directory, and opens it there with the default options. condition has a
 // parameter for each column of the key. The caller closes the result.
 func Open(ctx context.Context, table, dir, condition string) (_ *Committer, err error) {
-	if err := linkFiles(filepath.Join(table, deltalog.Dir), filepath.Join(dir, deltalog.Dir)); err != nil {
+	if err := LinkLog(table, dir); err != nil {
 		return nil, err
 	}
 	c := &Committer{}
@@ -48,7 +48,10 @@ func Open(ctx context.Context, table, dir, condition string) (_ *Committer, err 
 	return c, nil
 }
 
-func linkFiles(from, to string) error {
+// LinkLog copies the log of a table into an empty directory, by hard links. It leaves out sidecars.
+func LinkLog(table, dir string) error {
+	from := filepath.Join(table, deltalog.Dir)
+	to := filepath.Join(dir, deltalog.Dir)
 	entries, err := os.ReadDir(from)
 	if err != nil {
 		return err
