@@ -4,11 +4,12 @@
 //
 // Many goroutines count visits to random ids in a new table. Then the program verifies the rows, and prints its rate.
 //
-//	go run ./examples/committer
+//	go run ./examples/committer [-cache DIR]
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log"
 	"maps"
@@ -21,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/diskcache"
 )
 
 const (
@@ -30,7 +32,10 @@ const (
 	visitedIDs = 22_000 // so that some MERGEs insert rows
 )
 
+var cacheDir = flag.String("cache", "", "cache the table's log in this `directory`")
+
 func main() {
+	flag.Parse()
 	if err := run(context.Background()); err != nil {
 		log.Fatal(err)
 	}
@@ -42,11 +47,22 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	store, err := logstore.OpenLocal(dir) // for an object store: cloud.Open
+	folder, err := logstore.OpenLocal(dir) // for an object store: cloud.Open
 	if err != nil {
 		return err
 	}
-	defer store.Close()
+	defer folder.Close()
+	var store logstore.Store = folder
+	if *cacheDir != "" {
+		// A remote table with too many files for the index's memory needs a cache, or each MERGE downloads pages of
+		// the checkpoint. Set Bytes to at least 2.5 times the size of a checkpoint.
+		cached, err := diskcache.New(store, *cacheDir, diskcache.Options{Table: dir, Bytes: 4 << 30})
+		if err != nil {
+			return err
+		}
+		defer cached.Close()
+		store = cached
+	}
 	s, err := openService(ctx, store, memory.DefaultAllocator)
 	if err != nil {
 		return err
