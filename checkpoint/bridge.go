@@ -16,6 +16,7 @@ func init() {
 		CheckedLiveActions: (*Checkpoint).checkedLiveActions,
 	})
 	bridge.Register(bridge.Replays[Checkpoint, Scan, Seen]{
+		Forget:        (*Checkpoint).forget,
 		CountAdds:     (*Checkpoint).countAdds,
 		BriefAdds:     (*Checkpoint).briefAdds,
 		BriefRemoves:  (*Checkpoint).briefRemoves,

@@ -15,7 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -60,9 +62,13 @@ type Checkpoint struct {
 // files that the store has read whole. It grows as reads load page indexes. It takes constant time.
 func (c *Checkpoint) keptBytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
 
-// uses reports whether one of the checkpoint's Parquet files had this entry when it was opened.
+// uses reports whether one of the checkpoint's Parquet files had this entry when it was opened. With a disk
+// cache, the file's entry may be that of a listing, whose time is more exact.
 func (c *Checkpoint) uses(e logstore.Entry) bool {
-	return slices.ContainsFunc(c.files, func(p *parquetFile) bool { return p.r.Entry() == e })
+	return slices.ContainsFunc(c.files, func(p *parquetFile) bool {
+		own := p.r.Entry()
+		return own == e || own.Name == e.Name && ledger.SameEntry(own, e)
+	})
 }
 
 // Seen reports whether a newer commit has already added or removed a file, which makes the checkpoint's action for it
@@ -76,6 +82,8 @@ type parquetFile struct {
 	name   string
 	r      logstore.File
 	remote *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
+	// forget drops the file from a disk cache. It does so once, because some faults last, such as a wrong page index.
+	forget func()
 
 	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
 }
@@ -93,6 +101,7 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 	c.life = life
 	if err == nil {
 		err = c.openSidecars(ctx, names)
+		c.forgetTop(err)
 	}
 	if !detach() {
 		err = fmt.Errorf("checkpoint: %w", ctx.Err())
@@ -227,6 +236,7 @@ func (c *Checkpoint) newParquetFile(
 ) (_ *parquetFile, err error) {
 	defer recovered(name, &err)
 	p := &parquetFile{name: name, r: r}
+	p.forget = sync.OnceFunc(func() { caching.Forget(c.store, r.Entry()) })
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
 		p.remote = ahead.NewPartial(r)
@@ -238,8 +248,8 @@ func (c *Checkpoint) newParquetFile(
 		err = p.CheckNames() // all kinds of actions and many of their fields may be missing
 	}
 	if err != nil {
-		r.Close()
-		return nil, &Error{File: name, RowGroup: -1, Err: err}
+		defer r.Close()
+		return nil, p.noted(&Error{File: name, RowGroup: -1, Err: err})
 	}
 	p.Near = p.remote == nil
 	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
@@ -262,7 +272,7 @@ func (p *parquetFile) fail(group int, n *leaf.Node, err error) error {
 	if n != nil {
 		e.Column = n.String()
 	}
-	return e
+	return p.noted(e)
 }
 
 // Close closes the checkpoint's files. From then on, a read gives its whole result or an error. That includes a loop

@@ -19,7 +19,7 @@ func (c *Checkpoint) countAdds(ctx context.Context) (files, bytes int64, err err
 		}
 		a, err := parseAs[*action.Add](line)
 		if err != nil {
-			return 0, 0, &Error{File: c.text.name, RowGroup: -1, Err: corrupt("%v", err)}
+			return 0, 0, c.text.fail(0, corrupt("%v", err))
 		}
 		files++
 		bytes += max(a.Size, 0)

@@ -10,12 +10,15 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A textFile is the top level of a V2 checkpoint in JSON, with one action per line.
 type textFile struct {
 	name    string
+	store   logstore.Store
+	entry   logstore.Entry // zero until the file has been read
 	actions []textAction
 	bytes   int64 // memory of actions
 }
@@ -34,7 +37,7 @@ var kindNames = map[colstats.LineKind]string{
 }
 
 func openText(ctx context.Context, store logstore.Store, name string, limit int64) (*textFile, error) {
-	t := &textFile{name: name}
+	t := &textFile{name: name, store: store}
 	data, e, err := store.Get(ctx, name, limit)
 	if errors.Is(err, logstore.ErrTooLarge) {
 		return nil, t.fail(0, &action.LimitError{
@@ -44,6 +47,7 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 	if err != nil {
 		return nil, t.fail(0, err)
 	}
+	t.entry = e
 	var line colstats.Line
 	for text, err := range action.Texts(bytes.NewReader(data), len(data)) {
 		if err != nil {
@@ -66,8 +70,10 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 	return t, nil
 }
 
-// fail adds the file name and line number to an error. Line 0 stands for the whole file.
+// fail adds the file name and line number to an error, and drops the file from a disk cache. Line 0 stands for the
+// whole file.
 func (t *textFile) fail(line int, err error) error {
+	caching.Forget(t.store, t.entry)
 	if line > 0 {
 		err = fmt.Errorf("line %d: %w", line, err)
 	}

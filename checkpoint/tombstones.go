@@ -78,9 +78,10 @@ func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSi
 	for i, t := range sidecars {
 		names[i] = t.name
 	}
-	some := &Checkpoint{o: c.o}
+	some := &Checkpoint{o: c.o, store: c.store}
 	some.files, err = some.openFiles(ctx, c.store, names)
 	if err != nil {
+		c.forgetTop(err)
 		some.Close() // only opened: nothing is lost when closing fails
 		return nil, err
 	}

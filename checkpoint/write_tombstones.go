@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -150,6 +151,7 @@ func (w *writer) toVerify(kept []*tombstoneSidecar) []*tombstoneSidecar {
 // verifyTombstones compares the row groups of a sidecar with their checksums.
 func (w *writer) verifyTombstones(ctx context.Context, t *tombstoneSidecar) (err error) {
 	defer recovered(t.name, &err)
+	ctx = caching.Bypass(ctx)
 	one, err := w.s.Previous.openTombstones(ctx, []*tombstoneSidecar{t})
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 )
@@ -72,13 +73,13 @@ func (s *Snapshot) checksum(ctx context.Context) (*wholeChecksum, error) {
 }
 
 func (l *Log) checksum(ctx context.Context, file CommitFile) (*wholeChecksum, error) {
-	data, _, err := l.store.Get(ctx, file.Entry.Name, maxChecksumBytes)
+	data, _, err := l.cached().Get(caching.Listed(ctx, file.Entry), file.Entry.Name, maxChecksumBytes)
 	if err != nil {
 		return nil, errtext.Errorf("deltalog: %w", err)
 	}
 	sum, err := parseChecksum(data)
 	if err != nil {
-		return nil, corrupt(file.Entry.Name, 0, err)
+		return nil, damaged(l.cached(), file.Entry, 0, err)
 	}
 	return sum, nil
 }
@@ -151,7 +152,7 @@ func wrap(name string, members []byte) []byte {
 // Validate compares the snapshot with its version's checksum file. That requires counting all files: see
 // [Snapshot.Size]. It returns nil if there is no such file, and a [ChecksumError] for the first difference.
 func (s *Snapshot) Validate(ctx context.Context) error {
-	sum, err := s.checksum(ctx)
+	sum, err := s.checksum(caching.Bypass(ctx))
 	if sum == nil || err != nil {
 		return err
 	}
@@ -172,6 +173,7 @@ func (s *Snapshot) compare(ctx context.Context, sum *wholeChecksum, about Checks
 		if got == want {
 			return nil
 		}
+		s.log.forget(s.segment)
 		e := about
 		e.Field = field
 		e.Got = got

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -64,8 +65,12 @@ type Verification struct {
 //
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
+	ctx = caching.Bypass(ctx)
 	c := s.comparison(ctx)
 	v, err := c.run(ctx)
+	if v.Mismatch != nil || errors.Is(err, ErrMismatch) { // the snapshot itself may stem from a cache
+		s.log.forget(s.segment)
+	}
 	if err != nil || s.segment.checksum != nil {
 		return v, err
 	}
@@ -104,6 +109,7 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 // request. names are those of [checkpoint.Open]. found has the Size of the checkpoint's adds. Its Protocol and Metadata
 // are compared unless they are nil, and its other fields are ignored.
 func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head) (Verification, error) {
+	ctx = caching.Bypass(ctx)
 	if len(names) == 0 {
 		return Verification{}, errors.New("deltalog: a checkpoint needs at least one file")
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/fileline"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
@@ -36,6 +37,8 @@ type Commit struct {
 	Removes  []*action.Remove
 	CDC      []*action.CDC
 	Unknown  []*action.Unknown
+
+	cache logstore.Store // that has kept the text; nil if there is none
 
 	adds         []addText
 	hash         uint64 // of the text; see [ledger.Fingerprint]
@@ -69,7 +72,8 @@ type Demand func(begun *Commit) (*colstats.Layout, colstats.Options)
 // same pass. The batch has all adds, and the caller releases it. It is nil if nothing was demanded. It is also nil for
 // large commits, because Batches decodes these on all processors.
 func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Commit, *colstats.Batch, error) {
-	data, entry, err := l.store.Get(ctx, CommitName(version), l.o.MaxCommitBytes)
+	store := l.cached()
+	data, entry, err := store.Get(ctx, CommitName(version), l.o.MaxCommitBytes)
 	if errors.Is(err, logstore.ErrTooLarge) {
 		return nil, nil, corrupt(CommitName(version), 0, &action.LimitError{
 			What: "a commit", Size: entry.Size, Unit: "bytes", Max: l.o.MaxCommitBytes, Option: "MaxCommitBytes",
@@ -80,11 +84,15 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	}
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 	if err != nil { // an invalid text may have overwritten a commit, too
+		caching.Forget(store, entry)
 		l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(xxhash.Sum64(data)))
 		return nil, nil, err
 	}
 	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(c.hash))
 	l.recordWriter(c)
+	if caching.Limit(store) > 0 {
+		c.cache = store
+	}
 	return c, batch, nil
 }
 
@@ -312,7 +320,7 @@ func (c *Commit) NumAdds() int { return len(c.adds) }
 func (c *Commit) Add(i int) (*action.Add, error) {
 	a, err := parse[*action.Add](c.adds[i].text)
 	if err != nil {
-		return nil, corrupt(c.Entry.Name, int(c.adds[i].line), err)
+		return nil, damaged(c.cache, c.Entry, int(c.adds[i].line), err)
 	}
 	return a, nil
 }
@@ -346,7 +354,7 @@ func (c *Commit) Batches(
 		for _, add := range adds {
 			if err := b.AppendLine(add.text, &scanned); err != nil {
 				b.Flush().Release()
-				return nil, corrupt(c.Entry.Name, int(add.line), err)
+				return nil, damaged(c.cache, c.Entry, int(add.line), err)
 			}
 		}
 		return b.Flush(), nil

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -122,13 +123,14 @@ func (l *Log) checkpointed(ctx context.Context, set checkpointSet) (*Head, error
 		return &Head{Version: -1, Size: &Size{}}, nil
 	}
 	all := Commit{Version: set.version}
-	for text, err := range checkpoint.ReadActions(ctx, l.store, set.names, l.o.Checkpoint) {
+	ctx = caching.Listed(ctx, set.entries...)
+	for text, err := range checkpoint.ReadActions(ctx, l.cached(), set.names, l.o.Checkpoint) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
 		a, err := action.Parse(text)
 		if err != nil {
-			return nil, corrupt(set.names[0], 0, err)
+			return nil, damaged(l.cached(), set.entries[0], 0, err)
 		}
 		all.put(a)
 	}
@@ -202,7 +204,7 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 	}
 	prints := make([]ledger.Fingerprint, len(commits))
 	chunks := l.chunks(selection{commits: commits, prints: prints, replaying: true})
-	scan := func(_ context.Context, c *chunk) ([]changingLine, error) { return changesIn(c, commits) }
+	scan := func(_ context.Context, c *chunk) ([]changingLine, error) { return l.changesIn(c, commits) }
 	for lines, err := range ordered.Map(ctx, l.o.Workers, chunks, scan, nil) {
 		for _, line := range lines {
 			if line.action != nil {
@@ -231,7 +233,7 @@ type changingLine struct {
 }
 
 // changesIn parses the lines of a chunk.
-func changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
+func (l *Log) changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
 	defer c.release()
 	found := make([]changingLine, 0, len(c.ranges))
 	var line colstats.Line
@@ -253,7 +255,7 @@ func changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
 			}
 		}
 		if err != nil {
-			return found, corrupt(commits[at.commit].Entry.Name, int(at.line), err)
+			return found, damaged(l.cached(), commits[at.commit].Entry, int(at.line), err)
 		}
 		found = append(found, change)
 	}

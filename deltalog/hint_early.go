@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -65,16 +66,16 @@ func (l *Log) openCheckpointEarly(ctx context.Context, h hint) *earlyOpen[*check
 		return nil
 	}
 	return openEarly(ctx, h.names, func(ctx context.Context) (*checkpoint.Checkpoint, error) {
-		return checkpoint.Open(ctx, l.store, h.names, l.o.Checkpoint)
+		return checkpoint.Open(ctx, l.cached(), h.names, l.o.Checkpoint)
 	})
 }
 
 // openCheckpoint opens a checkpoint, or takes over the one that has been opened early.
 func (l *Log) openCheckpoint(
-	ctx context.Context, names []string, hinted *earlyOpen[*checkpoint.Checkpoint],
+	ctx context.Context, set checkpointSet, hinted *earlyOpen[*checkpoint.Checkpoint],
 ) (*checkpoint.Checkpoint, error) {
-	if !hinted.has(names...) {
-		return checkpoint.Open(ctx, l.store, names, l.o.Checkpoint)
+	if !hinted.has(set.names...) {
+		return checkpoint.Open(caching.Listed(ctx, set.entries...), l.cached(), set.names, l.o.Checkpoint)
 	}
 	c, release, err := hinted.take()
 	release() // a checkpoint outlives the context that opened it
@@ -97,7 +98,7 @@ func (l *Log) openCommitEarly(ctx context.Context, h hint, version *int64) *earl
 	}
 	name := CommitName(h.version)
 	return openEarly(ctx, []string{name}, func(ctx context.Context) (logstore.File, error) {
-		return l.store.Open(ctx, name)
+		return l.cached().Open(ctx, name)
 	})
 }
 

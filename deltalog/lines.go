@@ -193,7 +193,7 @@ func (k *chunker) readCommit(o openCommit) error {
 		}
 		c.text = c.text[:from+n]
 		if err := k.findLines(from, atEnd); err != nil {
-			return corrupt(o.name, int(k.at.line), err)
+			return damaged(k.log.cached(), o.entry, int(k.at.line), err)
 		}
 		if atEnd {
 			return nil

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
@@ -122,8 +123,9 @@ func (l *Log) rereads(c CommitFile) bool {
 // openCommit opens a commit. It reads a small one as a whole, in a single request.
 func (l *Log) openCommit(ctx context.Context, c CommitFile) (openCommit, error) {
 	o := openCommit{name: c.Entry.Name}
+	ctx = caching.Listed(ctx, c.Entry)
 	if c.Entry.Size <= smallCommit && !l.rereads(c) {
-		data, entry, err := l.store.Get(ctx, o.name, smallCommit)
+		data, entry, err := l.cached().Get(ctx, o.name, smallCommit)
 		if err != nil {
 			return o, fmt.Errorf("deltalog: %w", err)
 		}
@@ -132,7 +134,7 @@ func (l *Log) openCommit(ctx context.Context, c CommitFile) (openCommit, error) 
 		o.reader = bytes.NewReader(data)
 		return o, nil
 	}
-	f, err := l.store.Open(ctx, o.name)
+	f, err := l.cached().Open(ctx, o.name)
 	if err != nil {
 		return o, fmt.Errorf("deltalog: %w", err)
 	}

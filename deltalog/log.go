@@ -71,7 +71,7 @@ func (l *Log) withOptions(o Options) *Log {
 // sharedState returns what the users of the log know together. Callers that read nothing may have a nil log, and
 // share nothing.
 func (l *Log) sharedState() *tablestate.State {
-	if l == nil {
+	if l == nil || l.state == nil {
 		return tablestate.New(nil)
 	}
 	return l.state

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
@@ -43,6 +44,7 @@ func (l *Log) compareCommit(ctx context.Context, known *Head) (ledger.Verdict, e
 	if known.Entry.Name == "" {
 		return ledger.Unknown, nil
 	}
+	ctx = caching.Bypass(ctx)
 	file := CommitFile{known.Version, known.Entry}
 	file.Entry.Name = CommitName(known.Version)
 	before := ledger.OfEntry(known.Entry).WithTxnID(known.TxnID).WithText(known.hash)

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A replay records which file actions in the commits of a segment are still valid, because no later action replaced
@@ -121,7 +122,7 @@ func (l *Log) replay(
 	source := l.chunks(selection{
 		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
 	})
-	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits) }
+	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits, l.cached()) }
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
 			other(a)
@@ -170,20 +171,20 @@ func (r *replay) own(commit int32) {
 	}
 }
 
-// scan parses the lines of a chunk.
-func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
+// scan parses the lines of a chunk, which were read from a store.
+func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chunkContent, error) {
 	defer c.release()
 	f := chunkContent{keys: make([]keyAt, 0, len(c.ranges))}
 	var line colstats.Line
 	for at, text := range c.lines() {
-		file := commits[at.commit].Entry.Name
+		file := &commits[at.commit].Entry
 		if err := line.Scan(text); err != nil {
-			return f, corrupt(file, int(at.line), err)
+			return f, damaged(store, *file, int(at.line), err)
 		}
 		switch line.Kind {
 		case colstats.AddLine, colstats.RemoveLine:
 			if err := action.CheckInside(line.Path); err != nil {
-				return f, corrupt(file, int(at.line), err)
+				return f, damaged(store, *file, int(at.line), err)
 			}
 			key := filehash.KeyOf(line.Path, line.DeletionVector)
 			f.keys = append(f.keys, keyAt{key, at, line.Kind == colstats.AddLine})
@@ -207,7 +208,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile) (chunkContent, error) {
 				continue
 			}
 			if err != nil {
-				return f, corrupt(file, int(at.line), err)
+				return f, damaged(store, *file, int(at.line), err)
 			}
 			f.actions = append(f.actions, a)
 			if r.summaryChanges != nil {

@@ -105,11 +105,16 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 // buildVersion builds the state of a version, or of the newest version if it is nil. The hint must not be newer than
 // the version. If a clean-up deletes a file after the listing, the next listing shows another segment, or that the
 // version has expired.
-func buildVersion[T any](
+func buildVersion[T tableState](
 	ctx context.Context, l *Log, version *int64, h hint, build func(context.Context, *segment) (T, error),
 ) (state T, err error) {
+	buildChecked := func(ctx context.Context, seg *segment) (T, error) {
+		state, err := build(ctx, seg)
+		l.forgetIfUnusable(seg, state, err)
+		return state, err
+	}
 	for range listings {
-		if state, err = listAndBuild(ctx, l, version, h, build); !errors.Is(err, logstore.ErrNotFound) {
+		if state, err = listAndBuild(ctx, l, version, h, buildChecked); !errors.Is(err, logstore.ErrNotFound) {
 			break
 		}
 		h = hint{}
@@ -198,7 +203,7 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 	if len(set.names) == 0 {
 		return nil
 	}
-	opened, err := s.log.openCheckpoint(ctx, set.names, hinted)
+	opened, err := s.log.openCheckpoint(ctx, set, hinted)
 	if err != nil {
 		return errtext.Errorf("deltalog: %w", err)
 	}
@@ -210,7 +215,7 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 		}
 		a, err := action.Parse(text)
 		if err != nil {
-			return corrupt(set.names[0], 0, err)
+			return damaged(s.log.cached(), set.entries[0], 0, err)
 		}
 		s.apply(a)
 	}

@@ -120,7 +120,7 @@ func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) 
 		b.SetTrust(s.replay.trust[at.commit])
 		if err := b.AppendLine(text, &line); err != nil {
 			b.Flush().Release()
-			return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
+			return nil, damaged(s.log.cached(), s.segment.commits[at.commit].Entry, int(at.line), err)
 		}
 	}
 	return b.Flush(), nil
@@ -184,12 +184,12 @@ var (
 )
 
 func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	return storedActions[*action.Add](s.checkpoint.Adds(ctx, s.seen()), s.segment.checkpoint.names[0])
+	return storedActions[*action.Add](s, s.checkpoint.Adds(ctx, s.seen()))
 }
 
 func (s *Snapshot) storedBriefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	lines := replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.seen())
-	return storedActions[*action.Add](lines, s.segment.checkpoint.names[0])
+	return storedActions[*action.Add](s, lines)
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
@@ -235,8 +235,8 @@ func actions[A action.Action](ctx context.Context, s *Snapshot, kind fileKind[A]
 	}
 }
 
-// storedActions parses the lines of the checkpoint with the given name.
-func storedActions[A action.Action](lines iter.Seq2[[]byte, error], name string) iter.Seq2[A, error] {
+// storedActions parses the lines of a snapshot's checkpoint.
+func storedActions[A action.Action](s *Snapshot, lines iter.Seq2[[]byte, error]) iter.Seq2[A, error] {
 	return func(yield func(A, error) bool) {
 		var none A
 		for text, err := range lines {
@@ -246,7 +246,8 @@ func storedActions[A action.Action](lines iter.Seq2[[]byte, error], name string)
 			}
 			a, err := parse[A](text)
 			if err != nil {
-				yield(none, corrupt(name, 0, err))
+				replayOps.Forget(s.checkpoint.Checkpoint)
+				yield(none, corrupt(s.segment.checkpoint.names[0], 0, err))
 				return
 			}
 			if !yield(a, nil) {
@@ -266,7 +267,7 @@ func committedActions[A action.Action](ctx context.Context, s *Snapshot, lines [
 			for at, text := range c.lines() {
 				a, err := parse[A](text)
 				if err != nil {
-					return nil, corrupt(s.segment.commits[at.commit].Entry.Name, int(at.line), err)
+					return nil, damaged(s.log.cached(), s.segment.commits[at.commit].Entry, int(at.line), err)
 				}
 				list = append(list, a)
 			}

@@ -52,7 +52,7 @@ func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
 		switch {
 		case errors.Is(err, action.ErrEmpty):
 		case errors.Is(err, action.ErrCorrupt), errors.Is(err, action.ErrLimit):
-			return nil, corrupt(c.Entry.Name, text.Line, err)
+			return nil, damaged(l.cached(), c.Entry, text.Line, err)
 		case err != nil:
 			return nil, errtext.Errorf("deltalog: %s: %w", c.Entry.Name, err)
 		}
@@ -196,7 +196,7 @@ func (l *Log) atInCommitTime(ctx context.Context, commits []CommitFile, t time.T
 			return math.MinInt64
 		}
 		if err == nil && (info == nil || info.InCommitTimestamp() == nil) {
-			err = corrupt(commits[i].Entry.Name, 0,
+			err = damaged(l.cached(), commits[i].Entry, 0,
 				errors.New("no in-commit timestamp, though the table has them enabled"))
 		}
 		if err != nil {

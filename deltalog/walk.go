@@ -139,7 +139,7 @@ func (w *walk) read(ctx context.Context, files []CommitFile) iter.Seq2[Step, err
 		if f.Entry.Size > pieceBytes { // only one large commit is in memory at a time
 			return nil, nil
 		}
-		c, err := w.log.Commit(ctx, f.Version)
+		c, err := w.log.listedCommit(ctx, f)
 		if errors.Is(err, logstore.ErrNotFound) {
 			return nil, nil
 		}
@@ -168,7 +168,7 @@ func (w *walk) read(ctx context.Context, files []CommitFile) iter.Seq2[Step, err
 // accept returns the commit of a listed file if it belongs to the walk's table. c is nil unless it was read ahead.
 func (w *walk) accept(ctx context.Context, listed CommitFile, c *Commit) (_ *Commit, err error) {
 	if c == nil {
-		c, err = w.log.Commit(ctx, listed.Version)
+		c, err = w.log.listedCommit(ctx, listed)
 	}
 	gone := errors.Is(err, logstore.ErrNotFound)
 	if err != nil && !gone {

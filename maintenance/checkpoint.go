@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
@@ -41,6 +42,7 @@ type CheckpointOptions struct {
 	Progress *atomic.Int64 // as in [checkpoint.WriteOptions]
 
 	// VerifySidecars is as in [checkpoint.WriteOptions]. It also applies after a read has met a damaged page.
+	// The whole checkpoint is then read from the store, even if a disk cache has it.
 	VerifySidecars bool
 	// NoChecksum leaves out the version's checksum file. By default, a table that has such files gets one beside each
 	// checkpoint, so that later maintenance can verify the checkpoint with one request. After a mismatch, the file is
@@ -79,6 +81,24 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 // writeCheckpoint is [Checkpoint]. With mustChecksum, the version gets a checksum file even if that takes a count of
 // the table's files.
 func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions, mustChecksum bool) (*Written, error) {
+	if !o.VerifySidecars && !logOps.State(log).Damaged.Load() {
+		if done, err := attemptCheckpoint(ctx, log, o, mustChecksum); !errors.Is(err, errAskStore) {
+			return done, err
+		}
+	}
+	return attemptCheckpoint(caching.Bypass(ctx), log, o, mustChecksum)
+}
+
+// cachedStore returns the store through which a log reads its checkpoints.
+func cachedStore(log *deltalog.Log) logstore.Store { return logOps.State(log).Cached(log.Guarded()) }
+
+// errAskStore stops a checkpoint that would verify or correct the log by what a disk cache holds.
+var errAskStore = errors.New("the cached log is in doubt")
+
+// attemptCheckpoint is like writeCheckpoint, but may fail with errAskStore.
+func attemptCheckpoint(
+	ctx context.Context, log *deltalog.Log, o CheckpointOptions, mustChecksum bool,
+) (*Written, error) {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, LowMemory: true})
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
@@ -186,8 +206,12 @@ func writeVerified(
 		o.Progress = new(atomic.Int64)
 	}
 	before := o.Progress.Load()
+	cached := caching.Serves(ctx, cachedStore(log))
 	write := func(s *deltalog.Snapshot, check func() error) (err error) {
 		o.Progress.Store(before)
+		if cached && o.VerifySidecars {
+			return errAskStore
+		}
 		w.last, err = writeIfAbsent(ctx, log, s, o, check)
 		o.VerifySidecars = true // another attempt means that the log isn't healthy
 		if w.last != nil && refusal.Is(asRefusal(err)) {
@@ -200,7 +224,10 @@ func writeVerified(
 		// The writer's first pass counts the files, so comparing after it saves a request for each row group.
 		err := write(s, func() (err error) {
 			w.Verification, err = s.Compare(ctx)
-			if w.Mismatch != nil {
+			switch {
+			case cached && (w.Mismatch != nil || errors.Is(err, deltalog.ErrMismatch)):
+				return errAskStore
+			case w.Mismatch != nil:
 				return errDisputed
 			}
 			return err
@@ -266,7 +293,7 @@ func writeIfAbsent(
 	state.SeenHashes = func() ([]uint64, error) { return s.SeenHashes(ctx) }
 	state.Check = check
 	o.IfAbsent = true
-	return checkpoint.Write(ctx, log.Guarded(), state, o)
+	return checkpoint.Write(ctx, cachedStore(log), state, o)
 }
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.

@@ -8,10 +8,8 @@ import (
 	"log/slog"
 	"path"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -21,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/volume"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -335,7 +334,7 @@ func (g *garbage) deleteBatch(
 	ctx, cancel := context.WithTimeout(ctx, notice.Valid)
 	defer cancel()
 	posted, err := notice.Post(ctx, g.store, notice.Delete, namesOf(files))
-	if isDiskFull(err) {
+	if volume.IsFull(err) {
 		return nil, fmt.Errorf("%w: a vacuum needs a little space before it can delete anything: "+
 			"free a megabyte outside the table, and run it again", err)
 	}
@@ -366,15 +365,6 @@ func (g *garbage) deleteBatch(
 	gone := d.with(deleted)
 	directoriesOf(gone).removeEmpty(ctx, g.store)
 	return gone, err
-}
-
-// isDiskFull reports whether a write failed for lack of space or quota.
-func isDiskFull(err error) bool {
-	const windowsDiskFull = syscall.Errno(112) // ERROR_DISK_FULL
-	if runtime.GOOS == "windows" && errors.Is(err, windowsDiskFull) {
-		return true
-	}
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // catchUp keeps the files that the caller and the newest commits have come to need.

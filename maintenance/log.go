@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/property"
@@ -56,6 +57,7 @@ type CleanedLog struct {
 // If the store refuses a file, CleanLog deletes the others as far as that is safe, and returns both their count and an
 // error.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
+	ctx = caching.Bypass(ctx) // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)

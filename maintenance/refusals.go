@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/volume"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -23,7 +24,7 @@ var otherFailures = []error{
 // asRefusal marks the error of a single request as a refusal, unless it is known to be something else. Stores have many
 // words for a lock or a hold. Use it only where a wrong guess merely leaves a file for later.
 func asRefusal(err error) error {
-	if isDiskFull(err) || slices.ContainsFunc(otherFailures, func(other error) bool { return errors.Is(err, other) }) {
+	if volume.IsFull(err) || slices.ContainsFunc(otherFailures, func(other error) bool { return errors.Is(err, other) }) {
 		return err
 	}
 	if _, ok := errors.AsType[*net.OpError](err); ok {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
@@ -58,6 +59,7 @@ type Tidied struct {
 //
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
+	ctx = caching.Bypass(ctx) // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/volume"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -121,7 +122,7 @@ func (i inspection) record(ctx context.Context, log *deltalog.Log, version int64
 	// outlast the commits that explain it.
 	_, unsupported := errors.AsType[*deltalog.UnsupportedError](err)
 	droppedFeature := unsupported || errors.Is(err, deltalog.ErrCatalogManaged)
-	if i.Mismatch == nil && (droppedFeature || refusal.Is(err) || isDiskFull(err)) {
+	if i.Mismatch == nil && (droppedFeature || refusal.Is(err) || volume.IsFull(err)) {
 		return nil
 	}
 	return err

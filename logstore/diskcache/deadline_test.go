@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -24,7 +24,7 @@ func TestReadEndsWithItsOwnContext(t *testing.T) {
 						return storetest.Delay(release)
 					}
 					return nil
-				})
+				}, true)
 				read := func(offset int64) error {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 					defer cancel()
@@ -37,7 +37,7 @@ func TestReadEndsWithItsOwnContext(t *testing.T) {
 					t.Errorf("after %v of simulated time: %v", waited, err)
 				}
 				close(release)
-				if err := errors.Join(read(0), read(f.Size()-1)); err != nil {
+				if err := errors.Join(read(0), read(f.Size()/2)); err != nil {
 					t.Errorf("later reads: %v", err)
 				}
 			})
@@ -45,28 +45,27 @@ func TestReadEndsWithItsOwnContext(t *testing.T) {
 	}
 }
 
-// openListed opens a checkpoint of a guarded store through an empty cache. After a listing, that takes no request.
-func openListed(t *testing.T, faults func(storetest.Call) storetest.Fault) logstore.File {
+// openListed opens a checkpoint of which the cache has only the tail. After a listing, that takes no request.
+func openListed(t *testing.T, faults func(storetest.Call) storetest.Fault, guarded bool) logstore.File {
 	t.Helper()
-	const name = "_delta_log/00000000000000000001.checkpoint.parquet"
-	mem := &storetest.Mem{}
+	mem, dir := &storetest.Mem{}, t.TempDir()
 	if err := mem.Put(t.Context(), name, make([]byte, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
-	store, err := diskcache.New(hedge.Store(storetest.Faulty(mem, faults)), t.TempDir(), diskcache.Options{})
-	if err != nil {
-		t.Fatal(err)
+	var below logstore.Store = storetest.Faulty(mem, faults)
+	if guarded {
+		below = hedge.Store(below)
 	}
-	t.Cleanup(func() { store.Close() })
-	for _, err := range store.List(t.Context(), "_delta_log", "") {
+	open := func(below logstore.Store) logstore.File {
+		store := cached(t, below, dir, 0)
+		t.Cleanup(func() { store.Close() })
+		f, _, err := store.OpenTail(caching.Listed(t.Context(), firstEntry(t, mem)), name, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { f.Close() })
+		return f
 	}
-	f, err := store.Open(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { f.Close() })
-	return f
+	open(storetest.Distant(mem))
+	return open(below)
 }

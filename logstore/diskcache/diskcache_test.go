@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
@@ -91,7 +92,7 @@ func matches(t testing.TB, s logstore.Store, sql string) (n int) {
 }
 
 // TestSecondProcess counts the round trips of a process that asks a table again: the last checkpoint, which changes,
-// and the listing.
+// the listing, and the entries of sidecars.
 func TestSecondProcess(t *testing.T) {
 	for name, o := range map[string]checkpoint.WriteOptions{
 		"struct":   {Stats: checkpoint.StatsAsStruct, RowGroupRows: 500},
@@ -109,7 +110,11 @@ func TestSecondProcess(t *testing.T) {
 			want := matches(t, near, "id < 2000000")
 			synctest.Test(t, func(t *testing.T) {
 				distant := storetest.Distant(near)
-				for process, most := range []int{100, 2, 2} {
+				warm := 2
+				if o.V2 {
+					warm++
+				}
+				for process, most := range []int{100, warm, warm} {
 					trips, sent := distant.Trips(func() {
 						c := cached(t, distant, dir, 0)
 						defer c.Close()
@@ -228,20 +233,8 @@ func TestReplacedFiles(t *testing.T) {
 // A reader whose context ends doesn't wait for another reader's request.
 func TestCancelWhileAnotherReaderOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mem, release := &storetest.Mem{}, make(chan struct{})
-		if err := mem.Put(t.Context(), name, []byte("one")); err != nil {
-			t.Fatal(err)
-		}
-		slow := storetest.Faulty(mem, storetest.OnCall(storetest.Open, 1, storetest.Delay(release)))
-		c := cached(t, slow, t.TempDir(), 0)
-		defer c.Close()
-		for range c.List(t.Context(), "_delta_log", "") { // so that Open needs no request
-		}
-		f, err := c.Open(t.Context(), name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer f.Close()
+		release := make(chan struct{})
+		f := openListed(t, storetest.OnCall(storetest.Open, 1, storetest.Delay(release)), false)
 		var first sync.WaitGroup
 		defer first.Wait()
 		defer close(release)
@@ -253,7 +246,7 @@ func TestCancelWhileAnotherReaderOpens(t *testing.T) {
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err = f.(logstore.ContextReaderAt).ReadAtContext(ctx, make([]byte, 3), 0)
+		_, err := f.(logstore.ContextReaderAt).ReadAtContext(ctx, make([]byte, 3), 0)
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want the context's error", err)
 		}
@@ -308,39 +301,44 @@ func TestManyReadersInASmallFolder(t *testing.T) {
 	}
 }
 
-// A listing vouches for a commit once, and for no file after a while. Invariant 1.
-func TestOldListing(t *testing.T) {
-	near := &storetest.Mem{}
-	if err := near.Put(t.Context(), name, []byte("one")); err != nil {
+// Only a caller that brings the entry of its own listing gets a file without a request. Invariant 1.
+func TestOnlyTheCallersListingSparesARequest(t *testing.T) {
+	const commit = "_delta_log/00000000000000000002.json"
+	ctx, mem := t.Context(), &storetest.Mem{}
+	c := cached(t, mem, t.TempDir(), 0)
+	defer c.Close()
+	if err := mem.Put(ctx, commit, []byte("old")); err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		c := cached(t, near, dir, 0)
-		defer c.Close()
-		for range c.List(t.Context(), "_delta_log", "") {
+	if _, _, err := c.Get(ctx, commit, 100); err != nil {
+		t.Fatal(err)
+	}
+	listing := caching.Listed(ctx, firstEntry(t, c))
+	if err := mem.Put(ctx, commit, []byte("new")); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name, want string
+		ctx        context.Context
+	}{
+		{name: "as listed", want: "old", ctx: listing},
+		{name: "without a listing", want: "new", ctx: ctx},
+		{name: "to verify", want: "new", ctx: caching.Bypass(listing)},
+	} {
+		if data, _, err := c.Get(tt.ctx, commit, 100); err != nil || string(data) != tt.want {
+			t.Errorf("%s: got %s, %v, want %s", tt.name, data, err, tt.want)
 		}
-		for _, text := range []string{"one", "two"} {
-			if err := near.Put(t.Context(), name, []byte(text)); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(time.Hour)
-			if data, _, err := c.Get(t.Context(), name, 100); err != nil || string(data) != text {
-				t.Errorf("got %s, %v, want %s", data, err, text)
-			}
+	}
+}
+
+func firstEntry(t *testing.T, s logstore.Store) logstore.Entry {
+	t.Helper()
+	for e, err := range s.List(t.Context(), "_delta_log", "") {
+		if err != nil {
+			t.Fatal(err)
 		}
-		const commit = "_delta_log/00000000000000000002.json"
-		for _, text := range []string{"one", "two"} {
-			if err := near.Put(t.Context(), commit, []byte(text)); err != nil {
-				t.Fatal(err)
-			}
-			if text == "one" {
-				for range c.List(t.Context(), "_delta_log", "") {
-				}
-			}
-			if data, _, err := c.Get(t.Context(), commit, 100); err != nil || string(data) != text {
-				t.Errorf("got %s, %v, want %s", data, err, text)
-			}
-		}
-	})
+		return e
+	}
+	t.Fatal("the log is empty")
+	return logstore.Entry{}
 }

@@ -3,12 +3,14 @@ package diskcache
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/deltaskip/deltaskip/internal/base/bytepool"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -19,8 +21,11 @@ type file struct {
 	entry logstore.Entry
 	key   string
 
-	near    sync.Mutex // protects segment
-	segment segment    // of ReadNear
+	mu     sync.Mutex // protects the next two fields
+	recent segment    // that the last read has left open
+	// keepsOpen is for data files until Close. An index keeps thousands of sidecars for hours. Their segments would
+	// take as many descriptors, and would never count as used again.
+	keepsOpen bool
 
 	opening *semaphore.Weighted // protects distant. It is held during a request, so readers must be able to give up
 	distant logstore.File       // nil until a block is missing
@@ -28,7 +33,10 @@ type file struct {
 }
 
 func (s *Store) file(ctx context.Context, e logstore.Entry, distant logstore.File) *file {
-	return &file{store: s, ctx: ctx, entry: e, key: s.key(e), opening: semaphore.NewWeighted(1), distant: distant}
+	return &file{
+		store: s, ctx: ctx, entry: e, key: s.key(e), keepsOpen: s.isData(e.Name),
+		opening: semaphore.NewWeighted(1), distant: distant,
+	}
 }
 
 // Size implements [logstore.File].
@@ -39,9 +47,10 @@ func (f *file) Entry() logstore.Entry { return f.entry }
 
 // Close implements [logstore.File].
 func (f *file) Close() error {
-	f.near.Lock()
-	f.segment.close()
-	f.near.Unlock()
+	f.mu.Lock()
+	f.recent.close()
+	f.keepsOpen = false
+	f.mu.Unlock()
 	_ = f.opening.Acquire(context.Background(), 1) // fails only if the context ends
 	defer f.opening.Release(1)
 	if f.distant == nil {
@@ -52,6 +61,9 @@ func (f *file) Close() error {
 	}
 	return f.distant.Close()
 }
+
+// errReplaced is the error of reading a file that has become another one.
+var errReplaced = errors.New("the file was replaced while it was being read")
 
 // open opens the distant file.
 func (f *file) open(ctx context.Context) (logstore.File, error) {
@@ -71,7 +83,7 @@ func (f *file) open(ctx context.Context) (logstore.File, error) {
 		cancel()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	if !inTime || f.store.key(d.Entry()) != f.key {
+	if !inTime || !sameFile(d.Entry(), f.entry) {
 		d.Close()
 		cancel()
 		return nil, fmt.Errorf("diskcache: %s: %w", f.entry.Name, cmp.Or(ctx.Err(), errReplaced))
@@ -145,56 +157,48 @@ func (f *file) ReadNear(p []byte, offset int64) bool {
 	if offset < 0 || int64(len(p)) > f.entry.Size-offset || f.ctx.Err() != nil {
 		return false
 	}
-	begin, blocks := f.around(p, offset, blockBytes)
-	defer buffers.put(blocks)
-	f.near.Lock()
-	defer f.near.Unlock()
-	if from, to := f.store.folder.loadWith(&f.segment, f.key, begin/blockBytes, blocks); from < to {
-		return false
-	}
-	copy(p, blocks[offset-begin:])
-	return true
+	return f.load(p, offset).isEmpty()
 }
 
-// fetch fills p. If the disk lacks some of it, fetch requests and saves the blocks around it that are missing.
-func (f *file) fetch(ctx context.Context, p []byte, offset int64, read readFunc) error {
-	begin, blocks := f.around(p, offset, fetchBytes)
-	defer buffers.put(blocks)
-	from, to := f.store.folder.load(f.key, begin/blockBytes, blocks)
-	if skip := int(offset - begin); from < skip+len(p) && to > skip {
-		d, err := f.open(ctx)
-		if err != nil {
-			return err
-		}
-		if n, err := read(d, blocks[from:to], begin+int64(from)); n < to-from {
-			if err == nil || err == io.EOF {
-				err = io.ErrUnexpectedEOF
-			}
-			return err
-		}
-		f.store.folder.save(f.key, (begin+int64(from))/blockBytes, blocks[from:to])
+// load is [folder.load]. It holds no lock during the read, because a slow disk serves many reads at once.
+func (f *file) load(p []byte, offset int64) (missing span) {
+	f.mu.Lock()
+	open := f.recent
+	f.recent = segment{}
+	f.mu.Unlock()
+
+	missing = f.store.folder.load(&open, f.key, f.entry.Size, p, offset)
+
+	f.mu.Lock()
+	if f.keepsOpen {
+		f.recent, open = open, f.recent
 	}
-	copy(p, blocks[offset-begin:])
+	f.mu.Unlock()
+	open.close()
+	return missing
+}
+
+// fetch fills p. If the disk lacks some of it, fetch requests and saves the missing blocks with their neighbors.
+func (f *file) fetch(ctx context.Context, p []byte, offset int64, read readFunc) error {
+	missing := f.load(p, offset)
+	if missing.isEmpty() {
+		return nil
+	}
+	d, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	missing = missing.widened(fetchBytes, f.entry.Size)
+	buffer := bytepool.Get(missing.to - missing.from)
+	defer bytepool.Put(buffer)
+	blocks := *buffer
+	if n, err := read(d, blocks, missing.from); n < len(blocks) {
+		if err == nil || err == io.EOF {
+			err = io.ErrUnexpectedEOF
+		}
+		return err
+	}
+	f.store.folder.save(f.key, missing.from, blocks)
+	copyOverlap(p, offset, blocks, missing.from)
 	return nil
 }
-
-// around returns where the whole units begin that cover a read, and a buffer for them. The caller puts it back.
-func (f *file) around(p []byte, offset, unit int64) (begin int64, blocks []byte) {
-	begin = offset / unit * unit
-	end := min((offset+int64(len(p))+unit-1)/unit*unit, f.entry.Size)
-	return begin, buffers.get(int(end - begin))
-}
-
-// buffers holds memory for blocks of which only a part is asked for.
-var buffers bufferPool
-
-type bufferPool struct{ sync.Pool }
-
-func (b *bufferPool) get(n int) []byte {
-	if free, _ := b.Get().(*[]byte); free != nil && cap(*free) >= n {
-		return (*free)[:n]
-	}
-	return make([]byte, n)
-}
-
-func (b *bufferPool) put(free []byte) { b.Put(&free) }

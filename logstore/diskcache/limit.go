@@ -3,11 +3,15 @@ package diskcache
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/volume"
 )
 
 const (
@@ -16,11 +20,16 @@ const (
 	// touchAfter is how old a segment's time of use may become before it is renewed. A busy table replaces all that a
 	// folder holds in less than an hour.
 	touchAfter = time.Minute
-	// smallPrefix begins the keys of distant files that fit into one segment.
+	// smallPrefix begins the keys of distant files that fit into one long segment.
 	smallPrefix = "small-"
 	// smallAge is added to the age of these segments. Most of them belong to commits and to data files that compaction
 	// soon removes, and one request brings them back.
 	smallAge = time.Hour
+	// logPrefix begins the keys of the log in a store that also keeps data files. smallPrefix may follow it.
+	logPrefix = "log-"
+	// logAge is added to the age of these segments. A busy table writes a whole checkpoint every few minutes, which
+	// would push out the pages of its keys, also those of small files.
+	logAge = smallAge + time.Hour
 
 	// tallyName is a file that grows by a byte for each leastBytes that any process saves. It is reset when a shrink
 	// has ended. So a short process needn't measure the folder, and many of them can't fill it unnoticed.
@@ -33,25 +42,46 @@ const (
 
 // withRoom calls write, which saves the given bytes, and starts a shrink if one is due. If shrinks have fallen behind,
 // it saves nothing: callers neither wait for the disk nor overfill it.
-func (f *folder) withRoom(bytes int, write func()) {
+func (f *folder) withRoom(bytes int, write func() error) {
 	due := min(max(f.limit/shrinkShare/leastBytes, 1), maxDue)
 	root := f.root.Load()
 	before, after, err := f.tally(bytes, due)
-	if errors.Is(err, fs.ErrNotExist) && f.open(root) == nil { // the folder was deleted
-		before, after, err = f.tally(bytes, due)
+	if errors.Is(err, fs.ErrNotExist) { // the folder was deleted
+		if err = f.open(root); err == nil {
+			before, after, err = f.tally(bytes, due)
+		}
 	}
-	if err != nil {
-		return
+	if err == nil && before <= 2*due {
+		err = write()
 	}
-	if before <= 2*due {
-		write()
-	}
-	if after > due && f.shrinking.TryLock() {
+	full := volume.IsFull(err)
+	if (full || after > due) && f.shrinking.TryLock() {
 		go func() {
 			defer f.shrinking.Unlock()
-			f.shrink()
+			f.shrink(full)
 		}()
 	}
+	f.warnOf(err)
+}
+
+// warnOf reports the first failure to save something. A folder that was just deleted or closed is none.
+func (f *folder) warnOf(err error) {
+	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrClosed) || f.warned.Swap(true) {
+		return
+	}
+	text := fmt.Sprintf("the cache in %s can't be written, so reads make more requests. Choose a directory that the "+
+		"program may write to: %v", f.path, err)
+	if volume.IsFull(err) {
+		text = fmt.Sprintf("the volume of the cache in %s is full, so the cache holds less than its limit of %d MiB, "+
+			"and reads may make more requests. Free some space, or lower the limit", f.path, f.limit>>20)
+	}
+	cmp.Or(f.logger, slog.Default()).Warn("deltaskip: " + text)
+}
+
+// awaitShrink returns once no shrink of this process is running.
+func (f *folder) awaitShrink() {
+	f.shrinking.Lock()
+	defer f.shrinking.Unlock()
 }
 
 // tally counts bytes that are about to be saved. If the size of the folder is unknown, it also counts what makes a
@@ -85,8 +115,9 @@ func (f *folder) close() error {
 }
 
 // shrink deletes the segments that were not used for the longest time, until there is room for new ones. Other files in
-// the folder stay.
-func (f *folder) shrink() {
+// the folder stay. If the volume is full, what the folder has now is its limit. That isn't remembered, because the
+// volume may get more room.
+func (f *folder) shrink(full bool) {
 	entries, err := fs.ReadDir(f.root.Load().FS(), ".")
 	if err != nil {
 		return
@@ -102,8 +133,12 @@ func (f *folder) shrink() {
 	slices.SortFunc(all, func(a, b fs.FileInfo) int {
 		return cmp.Or(countedTime(a).Compare(countedTime(b)), cmp.Compare(a.Name(), b.Name()))
 	})
+	limit := f.limit
+	if full {
+		limit = min(limit, total)
+	}
 	for _, info := range all {
-		if total <= f.limit-f.limit/shrinkShare*2 {
+		if total <= limit-limit/shrinkShare*2 {
 			break
 		}
 		if err := f.root.Load().Remove(info.Name()); err == nil || errors.Is(err, fs.ErrNotExist) { // by another shrink
@@ -117,8 +152,13 @@ func countedBytes(segment fs.FileInfo) int64 { return max(segment.Size(), leastB
 
 // countedTime returns when a segment counts as last used.
 func countedTime(segment fs.FileInfo) time.Time {
-	if strings.HasPrefix(segment.Name(), smallPrefix) {
-		return segment.ModTime().Add(-smallAge)
+	used := segment.ModTime()
+	name, ofLog := strings.CutPrefix(segment.Name(), logPrefix)
+	if ofLog {
+		used = used.Add(-logAge)
 	}
-	return segment.ModTime()
+	if strings.HasPrefix(name, smallPrefix) {
+		used = used.Add(-smallAge)
+	}
+	return used
 }

@@ -85,10 +85,12 @@ func TestReadingRenewsASegment(t *testing.T) {
 	f := must(New(nil, t.TempDir(), Options{})).folder
 	defer f.close()
 	f.save("file", 0, []byte("data"))
-	name := segmentName("file", 0)
+	name := long.name("file", 0)
 	used := time.Now().Add(-5 * time.Minute)
 	check(t, f.root.Load().Chtimes(name, used, used))
-	f.load("file", 0, make([]byte, 4))
+	var open segment
+	defer open.close()
+	f.load(&open, "file", 4, make([]byte, 4), 0)
 	if renewed := must(f.root.Load().Stat(name)).ModTime(); renewed.Sub(used) < time.Minute {
 		t.Errorf("used at %v, and then at %v", used, renewed)
 	}

@@ -2,19 +2,13 @@ package diskcache
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"path"
+	"log/slog"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"sync"
-	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -26,34 +20,27 @@ const DefaultBytes = 2 << 30
 type Options struct {
 	// Table identifies the table, for instance by its URL. Stores with the same Table and folder share what is kept.
 	Table string
-	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. Each file in it counts as
-	// 128 KiB or more. What was not used for the longest time is deleted first, and small files an hour earlier.
+	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. A committer needs 2.5 times
+	// the size of its checkpoint. Each file in the folder counts as 128 KiB or more. What was not used for the longest
+	// time is deleted first, and small files an hour earlier.
 	Bytes int64
-	// DataFiles also keeps what is read of data files, except by Get.
+	// DataFiles also keeps what is read of data files, except by Get. The log then yields to the pages that are in use.
 	DataFiles bool
+	// Logger gets one warning if the volume is full, or if the folder can't be written; nil means [slog.Default].
+	Logger *slog.Logger
 }
 
 // A Store reads a distant table, and keeps parts of its log on a local disk. It is safe for concurrent use, also by
 // several processes with the same folder. The folder can be deleted at any time, and is then made again.
 type Store struct {
 	logstore.Store
+	handle
 	folder *folder
 	table  string
 	data   bool // Options.DataFiles
-
-	mu     sync.Mutex
-	listed map[string]listed
 }
 
-// A listed entry stands for the file for as long as it is fresh.
-type listed struct {
-	entry logstore.Entry
-	at    time.Time
-}
-
-// fresh is how long the entry of a listing is used instead of a request. Readers open files right after they have
-// listed them.
-const fresh = 10 * time.Second
+type handle = caching.Handle
 
 // New returns a store that reads s and keeps parts of its log in a folder. It creates the folder if it is missing. Only
 // its owner may read what is kept. The caller closes the result, and then s.
@@ -71,11 +58,13 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 	if dir == "" {
 		return nil, errors.New("diskcache: the directory has no name")
 	}
-	f := &folder{path: absolute, limit: o.Bytes}
+	f := &folder{path: absolute, limit: o.Bytes, logger: o.Logger}
 	if err := f.open(nil); err != nil {
 		return nil, fmt.Errorf("diskcache: %w", err)
 	}
-	return &Store{Store: s, folder: f, table: o.Table, data: o.DataFiles, listed: map[string]listed{}}, nil
+	cache := &Store{Store: s, folder: f, table: o.Table, data: o.DataFiles}
+	cache.handle = caching.NewHandle(o.Bytes, cache.forget)
+	return cache, nil
 }
 
 // The cache adds only a local disk to the store below.
@@ -90,6 +79,11 @@ func (s *Store) Unwrap() logstore.Store { return s.Store }
 // Resolver implements [logstore.Linker].
 func (s *Store) Resolver() func(name string) (string, error) { return logstore.ResolverOf(s.Store) }
 
+// List implements [logstore.Store].
+func (s *Store) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {
+	return s.Store.List(ctx, dir, startAfter)
+}
+
 // Walk implements [logstore.Walker].
 func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[logstore.Entry, error] {
 	if w, ok := s.Store.(logstore.Walker); ok {
@@ -100,202 +94,138 @@ func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[
 	}
 }
 
-const (
-	logDir     = "_delta_log/"
-	sidecarDir = logDir + "_sidecars/"
-)
+// Delete implements [logstore.Store].
+func (s *Store) Delete(ctx context.Context, name string) error { return s.Store.Delete(ctx, name) }
 
-// neverChanges reports whether a file is part of the log, and is never replaced by another one.
-func neverChanges(name string) bool {
-	dir, base := path.Split(name)
-	if dir != logDir {
-		return dir == sidecarDir
-	}
-	version, _, dotted := strings.Cut(base, ".")
-	return dotted && len(version) == 20 && strings.Trim(version, "0123456789") == ""
+// caches reports whether a read of a file goes through the folder.
+func (s *Store) caches(ctx context.Context, name string) bool {
+	return (neverChanges(name) || s.isData(name)) && !caching.Bypassed(ctx)
 }
 
-// isData reports whether a file is a data file whose blocks are kept.
-func (s *Store) isData(name string) bool {
-	return s.data && strings.HasSuffix(name, ".parquet") && !strings.HasPrefix(name, logDir)
-}
-
-// identifies reports whether an entry differs from those of other files with its name. Without that, nothing is kept.
-func identifies(e logstore.Entry) bool { return e.ETag != "" || !e.ModTime.IsZero() }
-
-// Reopen implements [logstore.Reopener].
-func (s *Store) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
-	switch {
-	case neverChanges(e.Name):
-		return s.Open(ctx, e.Name)
-	case s.isData(e.Name) && identifies(e):
-		return s.file(ctx, e, nil), nil
-	}
-	return logstore.Reopen(ctx, s.Store, e)
-}
-
-// layout names the form of segments. Those of other releases have other keys, and are deleted when room is needed.
-const layout = "2"
-
-// key returns the name under which a file's blocks are kept.
-func (s *Store) key(e logstore.Entry) string {
-	state := e.ETag
-	if state == "" {
-		state = e.ModTime.UTC().Format(time.RFC3339Nano)
-	}
-	key := s.hash(e.Name, state, strconv.FormatInt(e.Size, 10), layout)
-	if e.Size <= segmentBlocks*blockBytes {
-		return smallPrefix + key
-	}
-	return key
-}
-
-func (s *Store) hash(parts ...string) string {
-	sum := sha256.Sum256([]byte(strings.Join(append(parts, s.table), "\x00")))
-	return hex.EncodeToString(sum[:16])
-}
-
-// entry returns the entry of a file that never changes, if it is known without a request.
-func (s *Store) entry(name string) (logstore.Entry, bool) {
-	s.mu.Lock()
-	l, ok := s.listed[name]
-	if !strings.Contains(name, ".checkpoint.") { // writers read a commit again to see whether it is still the same
-		delete(s.listed, name)
-	}
-	s.mu.Unlock()
-	if ok && time.Since(l.at) < fresh {
-		return l.entry, true
-	}
-	if strings.HasPrefix(name, sidecarDir) {
-		return s.folder.loadEntry(s.hash(name))
-	}
-	return logstore.Entry{}, false
-}
-
-// found remembers the entry of a file that was opened.
-func (s *Store) found(e logstore.Entry) {
-	if strings.HasPrefix(e.Name, sidecarDir) {
-		s.folder.saveEntry(s.hash(e.Name), e)
-	}
-}
-
-// List implements [logstore.Store].
-func (s *Store) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {
-	return func(yield func(logstore.Entry, error) bool) {
-		now := time.Now()
-		s.mu.Lock()
-		maps.DeleteFunc(s.listed, func(_ string, l listed) bool { return now.Sub(l.at) >= fresh })
-		s.mu.Unlock()
-		for e, err := range s.Store.List(ctx, dir, startAfter) {
-			if err == nil && neverChanges(e.Name) {
-				s.mu.Lock()
-				s.listed[e.Name] = listed{e, now}
-				s.mu.Unlock()
-			}
-			if !yield(e, err) {
-				return
-			}
-		}
-	}
+// listed returns the entry that the caller has for a file, if that identifies it.
+func listed(ctx context.Context, name string) (logstore.Entry, bool) {
+	e, ok := caching.ListedEntry(ctx, name)
+	return e, ok && identifies(e) && ctx.Err() == nil
 }
 
 // Get implements [logstore.Store].
 func (s *Store) Get(ctx context.Context, name string, limit int64) ([]byte, logstore.Entry, error) {
-	if !neverChanges(name) {
+	if !s.caches(ctx, name) || s.isData(name) {
 		return s.Store.Get(ctx, name, limit)
 	}
-	if e, ok := s.entry(name); ok && e.Size <= limit && ctx.Err() == nil {
-		data := make([]byte, e.Size)
-		if from, to := s.folder.load(s.key(e), 0, data); from >= to {
+	if e, ok := listed(ctx, name); ok && e.Size <= limit {
+		if data, ok := s.kept(e, span{0, e.Size}); ok {
 			return data, e, nil
 		}
 	}
 	data, e, err := s.Store.Get(ctx, name, limit)
-	if err == nil && int64(len(data)) == e.Size {
+	if err == nil && int64(len(data)) == e.Size && identifies(e) {
 		s.folder.save(s.key(e), 0, data)
 	}
 	return data, e, err
 }
 
+// kept returns a part of a file, if the folder has all of that part. It never has an empty one.
+func (s *Store) kept(e logstore.Entry, part span) ([]byte, bool) {
+	if part.isEmpty() {
+		return nil, false
+	}
+	var open segment
+	defer open.close()
+	data := make([]byte, part.to-part.from)
+	missing := s.folder.load(&open, s.key(e), e.Size, data, part.from)
+	return data, missing.isEmpty()
+}
+
 // Open implements [logstore.Store].
 func (s *Store) Open(ctx context.Context, name string) (logstore.File, error) {
-	if !neverChanges(name) && !s.isData(name) {
+	if !s.caches(ctx, name) {
 		return s.Store.Open(ctx, name)
 	}
-	if e, ok := s.entry(name); ok {
-		return s.file(ctx, e, nil), nil
+	// Some stores list other ETags than their responses have. A kept block shows that this one doesn't. A checkpoint
+	// is opened by its tail, and here only to see whether it has changed.
+	if e, ok := listed(ctx, name); ok && !isCheckpoint(name) {
+		if _, ok := s.kept(e, span{0, min(1, e.Size)}); ok {
+			return s.file(ctx, e, nil), nil
+		}
 	}
 	f, err := s.Store.Open(ctx, name)
-	if err != nil || s.isData(name) && !identifies(f.Entry()) {
+	if err != nil || !identifies(f.Entry()) {
 		return f, err
 	}
-	s.found(f.Entry())
 	return s.file(ctx, f.Entry(), f), nil
+}
+
+// Reopen implements [logstore.Reopener].
+func (s *Store) Reopen(ctx context.Context, e logstore.Entry) (logstore.File, error) {
+	switch {
+	case !s.caches(ctx, e.Name):
+	case !s.isData(e.Name):
+		return s.Open(ctx, e.Name)
+	case identifies(e):
+		return s.file(ctx, e, nil), nil
+	}
+	return logstore.Reopen(ctx, s.Store, e)
 }
 
 // OpenTail implements [logstore.TailOpener].
 func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
-	if !neverChanges(name) && !s.isData(name) {
+	if !s.caches(ctx, name) {
 		return logstore.OpenTail(ctx, s.Store, name, n)
 	}
-	if e, ok := s.entry(name); ok {
-		first := max(0, e.Size-n) / blockBytes
-		tail := make([]byte, e.Size-first*blockBytes)
-		if from, to := s.folder.load(s.key(e), first, tail); from >= to {
-			return s.file(ctx, e, nil), last(tail, n), nil
+	if e, ok := listed(ctx, name); ok {
+		if tail, ok := s.kept(e, lastBytes(e, n)); ok {
+			return s.file(ctx, e, nil), tail, nil
 		}
 	}
+	before, ok := s.note(name)
+	if !ok {
+		return s.downloadTail(ctx, name, n)
+	}
+	tail, ok := s.kept(before.Entry, lastBytes(before.Entry, n))
+	if !ok {
+		return s.downloadTail(ctx, name, n)
+	}
+	f, err := s.Store.Open(ctx, name) // transfers no contents
+	if err != nil {
+		return nil, nil, err
+	}
+	if !sameFile(f.Entry(), before.Entry) {
+		f.Close() // only opened: nothing is lost when closing fails
+		return s.downloadTail(ctx, name, n)
+	}
+	return s.file(ctx, f.Entry(), f), tail, nil
+}
+
+// downloadTail is OpenTail for a file whose tail the folder may lack.
+func (s *Store) downloadTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
 	// So that the block in which the last n bytes begin is complete.
 	f, tail, err := logstore.OpenTail(ctx, s.Store, name, n+blockBytes)
-	if err != nil || logstore.Near(f) || s.isData(name) && !identifies(f.Entry()) {
+	if err != nil || logstore.Near(f) || !identifies(f.Entry()) {
 		return f, last(tail, n), err
 	}
 	e := f.Entry()
 	if s.isData(name) && e.Size <= n { // opening a data file always takes a request, and that brings all of this one
 		return f, tail, nil
 	}
-	s.found(e)
-	begin := e.Size - int64(len(tail))
-	first := (begin + blockBytes - 1) / blockBytes
-	if skip := first*blockBytes - begin; skip < int64(len(tail)) {
-		s.folder.save(s.key(e), first, tail[skip:])
+	s.noteOpened(e)
+	cached := s.file(ctx, e, f)
+	first := roundUp(e.Size-int64(len(tail)), blockBytes)
+	if first < e.Size {
+		s.folder.save(cached.key, first, last(tail, e.Size-first))
 	}
-	return s.file(ctx, e, f), last(tail, n), nil
+	return cached, last(tail, n), nil
 }
+
+// lastBytes returns where the last n bytes of a file are, or all if there are fewer.
+func lastBytes(e logstore.Entry, n int64) span { return span{max(0, e.Size-n), e.Size} }
 
 // last returns the last n bytes of b, or all if there are fewer.
 func last(b []byte, n int64) []byte { return b[max(0, int64(len(b))-n):] }
 
-// forget is called for files that this program changes.
-func (s *Store) forget(name string) {
-	s.mu.Lock()
-	delete(s.listed, name)
-	s.mu.Unlock()
+// forget drops the blocks of a file in which a reader has found damage.
+func (s *Store) forget(e logstore.Entry) {
+	if neverChanges(e.Name) || s.isData(e.Name) {
+		s.folder.drop(s.key(e), e.Size)
+	}
 }
-
-// PutIfAbsent implements [logstore.Store].
-func (s *Store) PutIfAbsent(ctx context.Context, name string, data []byte) error {
-	defer s.forget(name)
-	return s.Store.PutIfAbsent(ctx, name, data)
-}
-
-// CreateEntry implements [logstore.EntryCreator].
-func (s *Store) CreateEntry(ctx context.Context, name string, data []byte) (logstore.Entry, error) {
-	defer s.forget(name)
-	return logstore.CreateEntry(ctx, s.Store, name, data)
-}
-
-// Put implements [logstore.Store].
-func (s *Store) Put(ctx context.Context, name string, data []byte) error {
-	defer s.forget(name)
-	return s.Store.Put(ctx, name, data)
-}
-
-// Delete implements [logstore.Store].
-func (s *Store) Delete(ctx context.Context, name string) error {
-	defer s.forget(name)
-	return s.Store.Delete(ctx, name)
-}
-
-// errReplaced is the error of reading a file that has become another one.
-var errReplaced = errors.New("the file was replaced while it was being read")

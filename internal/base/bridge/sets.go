@@ -57,6 +57,7 @@ type Checkpoints[Checkpoint, Entry any] struct {
 
 // Replays has functions of package checkpoint, for snapshots and maintenance.
 type Replays[Checkpoint, Scan, Seen any] struct {
+	Forget        func(*Checkpoint)
 	CountAdds     func(*Checkpoint, context.Context) (files, bytes int64, err error)
 	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]

@@ -9,8 +9,10 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // This file moves a generation on by commits.
@@ -159,6 +161,15 @@ func PrefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, co
 	}
 	hint, err := checkpoint.ParseLastCheckpoint(data)
 	return err == nil && hint.Version-version > cost
+}
+
+// readListed is readUpTo for the commits after the checkpoint of a new generation. A disk cache may have them.
+func (g *generation) readListed(ctx context.Context, commits []deltalog.CommitFile, layouts []*colstats.Layout) error {
+	entries := make([]logstore.Entry, len(commits))
+	for i, c := range commits {
+		entries[i] = c.Entry
+	}
+	return g.readUpTo(caching.Listed(ctx, entries...), g.base+int64(len(commits)), ReadAhead(commits), layouts)
 }
 
 // readUpTo reads the missing commits up to a version, and applies them. It decodes the columns of some layouts on the

@@ -62,7 +62,7 @@ func (x *Index) replace(
 		return g.newest, nil
 	}
 	if when == always {
-		err = g.readUpTo(ctx, g.base+int64(len(commits)), ReadAhead(commits), layouts)
+		err = g.readListed(ctx, commits, layouts)
 	} else {
 		err = g.warmUp(ctx, old, commits, layouts)
 	}

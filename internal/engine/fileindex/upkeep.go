@@ -167,7 +167,7 @@ func (g *generation) warmUp(
 			}
 		}
 	}
-	if err := g.readUpTo(ctx, g.base+int64(len(commits)), ReadAhead(commits), layouts); err != nil {
+	if err := g.readListed(ctx, commits, layouts); err != nil {
 		return err
 	}
 	g.buildTrees(ctx, 0)

@@ -24,12 +24,24 @@ type State struct {
 	Backlog backlog.Meter  // how far checkpoints are behind the commits
 	Label   labels.Table   // the table's name, for alerts
 
+	// Disk is the log's store behind the cache of a table's CacheDir, or nil. Tables share that cache by their ids, so
+	// it is set after the first version has been read.
+	Disk atomic.Pointer[logstore.Store]
+
 	// Damaged is set when a reader meets a damaged page of a checkpoint. The next checkpoint clears it, and verifies
 	// the sidecars that it reuses. If that checkpoint fails, it sets Damaged again.
 	Damaged atomic.Bool
 
 	// Added is about how many files the versions of this process have added. It only decides when to compact.
 	Added atomic.Int64
+}
+
+// Cached returns the store for the contents of commits, checksum files and checkpoints, given the log's own.
+func (s *State) Cached(own logstore.Store) logstore.Store {
+	if disk := s.Disk.Load(); disk != nil {
+		return *disk
+	}
+	return own
 }
 
 // CountAdded counts a version that this process may have written. If it only removes files, it counts as one.

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"reflect"
 	"sync"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -33,13 +35,14 @@ type rowCache struct {
 // defaultDiskBytes is the default of Options.MaxDiskBytes.
 const defaultDiskBytes = 10 << 30
 
-// openDisk opens the folder for the pages of data files, if the table is to have one. Other tables may share the
-// folder, and have files with the same name, size and time.
+// openDisk opens the folder for the log and for pages of data files, if the table is to have one. Other tables may
+// share the folder, and have files with the same name, size and time.
 func (s *State) openDisk(tableID string) (err error) {
 	if logstore.IsLocal(s.log.Guarded()) || s.o.CacheDir == "" {
 		return nil
 	}
 	o := diskcache.Options{Table: tableID, Bytes: cmp.Or(s.o.MaxDiskBytes, defaultDiskBytes), DataFiles: true}
+	o.Logger = s.logger()
 	s.rows.disk, err = diskcache.New(s.log.Guarded(), s.o.CacheDir, o)
 	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
 		s.warn(fmt.Sprintf("Options.CacheDir can't be used, so the table makes more requests. Choose a directory "+
@@ -50,12 +53,17 @@ func (s *State) openDisk(tableID string) (err error) {
 		return errtext.Errorf("Options.CacheDir: %w", err)
 	}
 	s.rows.cache.Disk = s.rows.disk
+	if caching.Limit(s.log.Guarded()) == 0 { // otherwise the program has given the log a cache of its own
+		logOps.State(s.log).Disk.Store(new(logstore.Store(s.rows.disk)))
+	}
 	return nil
 }
 
-func (s *State) warn(text string) {
-	labels.Logger(s.reporter.table.Output(), s.o.Commit.Table, s.Head().Metadata).Warn("deltaskip: " + text)
+func (s *State) logger() *slog.Logger {
+	return labels.Logger(s.reporter.table.Output(), s.o.Commit.Table, s.Head().Metadata)
 }
+
+func (s *State) warn(text string) { s.logger().Warn("deltaskip: " + text) }
 
 func (r *rowCache) close() {
 	r.cache.Clear()

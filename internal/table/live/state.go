@@ -146,6 +146,7 @@ func (s *State) Close() {
 	s.table.Cleanups.Wait()
 	s.reporter.close()
 	s.files.Close()
+	logOps.State(s.log).Disk.Store(nil) // queries go on after Close
 	s.rows.close()
 }
 

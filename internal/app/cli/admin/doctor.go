@@ -44,7 +44,7 @@ deletes its own files, whose names begin with .doctor-.`,
   deltaskip doctor ./events --json`,
 		Args: base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.CacheDir = "" // the store itself has to answer
+			a.WithoutCache()
 			store, log, err := a.OpenLog(cmd.Context(), args[0])
 			if err != nil {
 				return err

@@ -3,6 +3,8 @@ package base
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net/url"
 
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
@@ -22,12 +24,27 @@ func (a *App) withCache(open OpenStore) OpenStore {
 		if !storekind.IsRemote(store) {
 			return store, nil
 		}
-		cache, err := diskcache.New(store, a.CacheDir, diskcache.Options{Table: WithoutParameters(table)})
+		o := diskcache.Options{Table: WithoutParameters(table), Logger: slog.New(warningHandler{a.warnAside})}
+		cache, err := diskcache.New(store, a.CacheDir, o)
 		if err != nil {
-			return nil, errors.Join(err, store.Close())
+			a.Warn(fmt.Errorf("the cache can't be used, so the command makes more requests. Give --cache or %s a "+
+				"directory that it may write to: %w", cacheVariable, err))
+			a.WithoutCache() // a command may open the table several times
+			return store, nil
 		}
 		return cachedStore{cache, store}, nil
 	}
+}
+
+// WithoutCache makes the command read the store itself, as it must if it verifies or repairs a table.
+func (a *App) WithoutCache() {
+	a.CacheDir = ""
+	a.cacheRows = false
+}
+
+// warnAside is like [App.Warn], for any goroutine. a.Stderr is not for concurrent use.
+func (a *App) warnAside(err error) {
+	fmt.Fprintf(&VisibleWriter{Writer: a.rawErr}, "deltaskip: %s\n", OneLine(err))
 }
 
 // WithoutParameters returns the URL of a table without its parameters, which say how to reach it.

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -149,7 +150,7 @@ func commitsSince(ctx context.Context, log *deltalog.Log, version, last int64, s
 	steps.Begin("commits read", int64(len(files)))
 	for i, f := range files {
 		group.Go(func() error {
-			c, err := log.Commit(ctx, f.Version)
+			c, err := log.Commit(caching.Listed(ctx, f.Entry), f.Version)
 			if err != nil {
 				return err
 			}

@@ -71,8 +71,10 @@ missing statistics, which --verify ignores. The exit code is 1 if a file can't b
 			case err != nil:
 				return err
 			case f.verify:
+				a.WithoutCache()
 				return a.verifyStats(cmd.Context(), args[0], f)
 			case f.recompute:
+				a.WithoutCache()
 				return a.recomputeStats(cmd.Context(), args[0], f)
 			}
 			return a.stats(cmd.Context(), args[0], f)

@@ -1,0 +1,68 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// This file connects the log with a disk cache. Package caching has the rules.
+
+// cached returns the store for the contents of commits, checksum files and checkpoints.
+func (l *Log) cached() logstore.Store { return l.sharedState().Cached(l.store) }
+
+// listedCommit is [Log.Commit] for a file of the caller's listing.
+func (l *Log) listedCommit(ctx context.Context, f CommitFile) (*Commit, error) {
+	return l.Commit(caching.Listed(ctx, f.Entry), f.Version)
+}
+
+// damaged is like [corrupt], for bytes that may have come from the cache in a store. The next read asks the store.
+func damaged(store logstore.Store, file logstore.Entry, line int, err error) error {
+	caching.Forget(store, file)
+	return corrupt(file.Name, line, err)
+}
+
+// forget drops the files that a segment's state comes from, because one of them seems wrong. Sidecars have no part in
+// that state, and package checkpoint finds their damage.
+func (l *Log) forget(seg *segment) {
+	store := l.cached()
+	caching.Forget(store, seg.checkpoint.entries...)
+	files := [][]CommitFile{seg.commits, seg.checksums}
+	if s := seg.shortcut; s != nil {
+		files = append(files, s.commits, []CommitFile{s.checksum})
+	}
+	for _, list := range files {
+		for _, f := range list {
+			caching.Forget(store, f.Entry)
+		}
+	}
+}
+
+// A tableState is what can be built from a segment.
+type tableState interface{ metadata() *action.Metadata }
+
+func (h *Head) metadata() *action.Metadata     { return h.Metadata }
+func (s *Snapshot) metadata() *action.Metadata { return s.Metadata }
+func (p *Parts) metadata() *action.Metadata    { return p.Metadata }
+
+// forgetIfUnusable calls forget if a segment's state can't be used, and no error has named a file. A changed byte may
+// hide an action, or spoil a feature's name or the schema.
+func (l *Log) forgetIfUnusable(seg *segment, state tableState, err error) {
+	if caching.Limit(l.cached()) == 0 {
+		return
+	}
+	_, unusable := errors.AsType[*UnsupportedError](err)
+	unusable = unusable || errors.Is(err, ErrNoProtocol) || errors.Is(err, ErrNoMetadata)
+	if err == nil && state.metadata() != nil {
+		m := state.metadata()
+		_, invalid := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+		unusable = invalid != nil
+	}
+	if unusable {
+		l.forget(seg)
+	}
+}
