@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -59,6 +60,7 @@ func (r *rowCheck) read(
 	defer closeFile() // only read: nothing is lost when closing fails
 	f.Deleted, f.Among = deleted, among
 	x.hit, x.found, x.err = m.First(ctx, f)
+	filecache.Doubt(ctx, r.c.source().Table, f.Data, x.err)
 	x.evaluated = f.Evaluated
 	return x
 }
@@ -176,12 +178,14 @@ func (r *rowCheck) readForAReason(ctx context.Context, file *action.Add) error {
 	if err != nil {
 		return err
 	}
-	f, closeFile, err := r.c.source().Open(r.t.reading(ctx, dataRef(file)), file)
+	ctx = r.t.reading(ctx, dataRef(file))
+	f, closeFile, err := r.c.source().Open(ctx, file)
 	if err != nil {
 		return err
 	}
 	defer closeFile() // only read: nothing is lost when closing fails
 	may, err := m.MayMatch(f)
+	filecache.Doubt(ctx, r.c.source().Table, f.Data, err)
 	if err == nil && !may {
 		err = errUnexplainedRead
 	}

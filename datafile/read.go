@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/zeroed"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -102,7 +103,7 @@ var errStopped = errors.New("stopped")
 func (t *Table) read(
 	ctx context.Context, source rows.Source, add *action.Add, o ReadOptions,
 	visit func(r *fileReader, group int, all datacolumn.Run) error,
-) error {
+) (err error) {
 	o.Allocator, o.Zone = zeroed.Allocator(o.Allocator), cmp.Or(o.Zone, t.zone)
 	if o.Keys != nil {
 		found, err := t.findKeys(ctx, source, add, o)
@@ -116,6 +117,11 @@ func (t *Table) read(
 		return err
 	}
 	defer closeFile()
+	defer func() {
+		if !errors.Is(err, errStopped) && !errors.Is(err, errNotCopied) {
+			filecache.Doubt(ctx, source.Table, file.Data, err)
+		}
+	}()
 	r := &fileReader{t: t, ctx: ctx, o: o, add: add}
 	defer func() { r.Cursor.Close() }()
 	if err := leaf.Guard(func() error { return r.open(file, source.Limits) }); err != nil {

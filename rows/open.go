@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/smallfile"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -77,17 +78,23 @@ func (s Source) beginVector(ctx context.Context, d *action.DeletionVector) func(
 func (s Source) Vector(
 	ctx context.Context, d *action.DeletionVector, numRecords int64,
 ) (*deletionvector.Vector, error) {
-	open := func(ctx context.Context, path string, absolute bool) (deletionvector.File, error) {
+	var file logstore.File // stays nil unless the table has it
+	open := func(ctx context.Context, path string, absolute bool) (_ deletionvector.File, err error) {
 		if absolute {
 			return s.open(ctx, path, int64(d.SizeInBytes))
 		}
 		if s.Table == nil {
 			return nil, errNoTableStore
 		}
-		return smallfile.Open(ctx, hedge.Store(s.Table), path)
+		file, err = smallfile.Open(ctx, hedge.Store(s.Table), path)
+		return file, err
 	}
 	limits := deletionvector.Limits{MaxVectorBytes: s.MaxVectorBytes, MaxVectorRows: s.MaxVectorRows}
-	return deletionvector.Load(ctx, d, numRecords, limits, open)
+	vector, err := deletionvector.Load(ctx, d, numRecords, limits, open)
+	if errors.Is(err, deletionvector.ErrCorrupt) {
+		filecache.Doubt(ctx, s.Table, file, err)
+	}
+	return vector, err
 }
 
 // open opens a file by its path in an action. size is a hint; 0 means unknown.

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -63,7 +64,10 @@ func withFile(ctx context.Context, source rows.Source, add *action.Add, read fun
 		return err
 	}
 	defer closeFile() // only read: nothing is lost when closing fails
-	return read(file)
+	data := file.Data // read may replace it
+	err = read(file)
+	filecache.Doubt(ctx, source.Table, data, err) // so the second attempt asks the store
+	return err
 }
 
 // IsRefusal reports whether an error says that a file is missing, forbidden or archived.

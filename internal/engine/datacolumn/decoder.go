@@ -146,6 +146,9 @@ func (p *pass) dropBatch() {
 func (p *pass) distrustIndex() {
 	p.close()
 	p.NoIndex = true
+	if p.File.cached != nil {
+		p.File.cached.DoubtIndex()
+	}
 	p.Runs = Runs{{To: p.File.GroupRows(p.Number)}}
 	if p.Restart != nil {
 		p.Restart(p.GroupRuns)

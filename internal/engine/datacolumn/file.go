@@ -25,9 +25,16 @@ type File struct {
 	zone  *time.Location
 
 	calendar *oldCalendar // nil until it is needed
+	cached   cachedFile   // may be nil
 
 	work       *budget.Work // of the open table; may be nil
 	aheadBytes int64        // how much of a row group is requested before it is needed; 0 if reads take no round trip
+}
+
+// A cachedFile is a file of package filecache.
+type cachedFile interface {
+	// DoubtIndex says that the page index differs from the pages. The cache may have kept a damaged response.
+	DoubtIndex()
 }
 
 // Open reads the footer of a data file. zone is the session time zone of the table's writers, or nil if it is unknown.
@@ -39,6 +46,7 @@ func Open(data io.ReaderAt, size int64, limits leaf.Limits, table *schema.Table,
 		return nil, err
 	}
 	f := &File{File: parquet}
+	f.cached, _ = data.(cachedFile)
 	if budgeted, ok := data.(interface{ Work() *budget.Work }); ok {
 		f.work = budgeted.Work()
 	}
@@ -73,7 +81,9 @@ func (f *File) window(ctx context.Context) int64 {
 // Reopen is like [Open] for a file whose footer has been read.
 func (f *File) Reopen(table *schema.Table, zone *time.Location) *File {
 	byID := table != nil && table.MappingMode() == "id"
-	return &File{File: f.File, ByID: byID, table: table, zone: zone, work: f.work, aheadBytes: f.aheadBytes}
+	return &File{
+		File: f.File, ByID: byID, table: table, zone: zone, cached: f.cached, work: f.work, aheadBytes: f.aheadBytes,
+	}
 }
 
 // Near reports whether reads take no round trip.

@@ -1,7 +1,8 @@
 // Package filecache keeps what changes of rows and lookups would otherwise read again and again: small data files,
 // files of deletion vectors, indexes that were built from data files, and the footers, page indexes and pages of large
 // ones. Committed files never change, so nothing in the cache becomes wrong. For other files, see [Draft]. If an entry
-// is missing, the caller reads the local disk or the store, and gets the same answer.
+// is missing, the caller reads the local disk or the store, and gets the same answer. A response may be damaged on its
+// way, so a reader that fails calls [Doubt].
 package filecache
 
 import (

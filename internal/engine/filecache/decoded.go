@@ -82,7 +82,7 @@ func (r pageReader) ReadAtContext(ctx context.Context, p []byte, offset int64) (
 		return 0, err
 	}
 	defer r.f.cache.requests.Release(1)
-	return readExactly(ctx, r.f.throughDisk(), p, offset)
+	return r.f.noted(readExactly(ctx, r.f.throughDisk(), p, offset))
 }
 
 // throughDisk returns the file behind the local disk, or the file itself if the disk is of no use.

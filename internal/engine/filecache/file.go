@@ -33,6 +33,8 @@ type file struct {
 	small bool                   // ReadAt gets all of it
 	end   atomic.Pointer[[]byte] // the last bytes of the file; may have none, or all
 
+	failed atomic.Bool // a request has failed: see [Doubt]
+
 	openDisk sync.Once
 	onDisk   logstore.File // may be nil
 }
@@ -144,7 +146,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		return len(p), nil
 	}
 	if !f.small || f.Near() {
-		return f.File.ReadAt(p, offset)
+		return f.noted(f.File.ReadAt(p, offset))
 	}
 	value, err := f.cache.load(f.ctx, f.name, key{class: contents, state: f.state}, f.readAll)
 	if err != nil {
@@ -173,10 +175,10 @@ func (f *file) ReadAtContext(ctx context.Context, p []byte, offset int64) (int, 
 	// The last column usually reaches into the tail, which is most of a small file.
 	head := f.Size() - int64(len(*f.end.Load())) - offset
 	if head <= 0 || head >= int64(len(p)) || !f.readKept(p[head:], offset+head) {
-		return readExactly(ctx, f.File, p, offset)
+		return f.noted(readExactly(ctx, f.File, p, offset))
 	}
 	if n, err := readExactly(ctx, f.File, p[:head], offset); int64(n) < head {
-		return n, err
+		return f.noted(n, err)
 	}
 	return len(p), nil
 }

@@ -52,7 +52,7 @@ func (s *Search) withKeys(ctx context.Context, add *action.Add, use func(*keyFil
 		p.mem = warm
 	}
 	defer func() { datacolumn.Release(p.constants) }()
-	return leaf.Guard(func() (err error) {
+	err = leaf.Guard(func() (err error) {
 		l := s.o.Rows.Limits
 		limits := leaf.Limits{MaxFooterBytes: l.MaxFooterBytes, MaxPageBytes: l.MaxPageBytes, MaxRows: l.MaxRows}
 		if p.file, err = datacolumn.Open(f.Data, f.Data.Size(), limits, s.o.Schema, s.o.Rows.Zone); err != nil {
@@ -74,6 +74,8 @@ func (s *Search) withKeys(ctx context.Context, add *action.Add, use func(*keyFil
 		}
 		return use(p)
 	})
+	filecache.Doubt(ctx, s.o.Source.Table, f.Data, err)
+	return err
 }
 
 // warmMemory has the buffers of earlier searches. Keys are dropped as soon as they are compared, and new memory for

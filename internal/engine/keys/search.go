@@ -315,10 +315,12 @@ func (p *keyFile) index(ctx context.Context) *Index {
 	after := p.searchesBeforeIndex(p.file.Rows)
 	name := p.o.Cache.NameFor(ctx, p.add.Path)
 	x, _ := p.o.Cache.BuildIndex(ctx, name, variant, p.file.Rows*p.set.bytesPerRow(), after, func() any {
-		if x, err := p.readIndex(ctx); err == nil {
-			return x
+		x, err := p.readIndex(ctx)
+		if err != nil {
+			filecache.Doubt(ctx, p.o.Source.Table, p.opened.Data, err)
+			return nil
 		}
-		return nil
+		return x
 	}).(*Index)
 	return x
 }

@@ -109,5 +109,13 @@ func (v *View) eachHit(
 	}
 	defer closeFile() // only read: nothing is lost when closing fails
 	data.Among = part.among
-	return matcherOps.EachHit(c.matcher, ctx, data, found)
+	var stopped error // by the caller, so the file isn't to blame
+	fileRows, err = matcherOps.EachHit(c.matcher, ctx, data, func(hit rows.Hit) error {
+		stopped = found(hit)
+		return stopped
+	})
+	if stopped == nil {
+		filecache.Doubt(ctx, v.Source.Table, data.Data, err)
+	}
+	return fileRows, err
 }

@@ -82,7 +82,7 @@ type probe struct {
 func (c *compactor) probe(ctx context.Context, f *action.Add) (probe, error) {
 	read := func() error { return c.readThrough(ctx, f) }
 	err := guard.Call(read)
-	if err != nil && !isDamage(err) && guard.Call(read) == nil {
+	if err != nil && guard.Call(read) == nil { // even damage may be that of one response
 		return probe{}, err
 	}
 	return probe{path: f.Path, failure: err}, ctx.Err()

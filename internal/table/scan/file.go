@@ -28,6 +28,8 @@ type openFile struct {
 	sparse     bool // they are a small part of the file
 	scattered  int  // how many rows with keys are apart from the one before
 
+	stored rows.Data // nil until the file is open
+
 	// These are only set if there are candidates.
 	data    *rows.File
 	search  *rows.Search
@@ -97,10 +99,16 @@ func (r *execution) openBytes(f File) int64 {
 func (r *execution) open(_ context.Context, f *openFile) (*openFile, error) {
 	f.refs.Store(1)
 	if err := leaf.Guard(func() error { return r.selectRows(f) }); err != nil {
+		r.doubt(f, err)
 		f.release()
 		return nil, fmt.Errorf("reading %s: %w", f.Path, err)
 	}
 	return f, nil
+}
+
+// doubt drops a file from the caches, if it may be to blame for an error.
+func (r *execution) doubt(f *openFile, err error) {
+	filecache.Doubt(r.ctx, r.version.Source.Table, f.stored, err)
 }
 
 // selectRows finds the candidates of a file: by the keys, and then by what statistics say about the predicate.
@@ -140,6 +148,7 @@ func (r *execution) selectAmong(f *openFile, add *action.Add, among *deletionvec
 		return err
 	}
 	f.closers = append(f.closers, func() { _ = closeFile() }) // only read: nothing is lost when closing fails
+	f.stored = file.Data
 	file.Among = among
 	matcher := r.matcher
 	if f.AllMatch {

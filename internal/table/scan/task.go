@@ -123,6 +123,7 @@ func (t *task) releaseMemory() {
 // fail ends the scan, unless it needs no more rows.
 func (t *task) fail(err error) {
 	if t.ctx.Err() == nil {
+		t.run.doubt(t.file, err)
 		t.run.cancel(fmt.Errorf("reading %s: %w", t.file.Path, err))
 	}
 	<-t.ctx.Done() // if another goroutine is ending the run, that may take a moment
