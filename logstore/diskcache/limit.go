@@ -97,8 +97,8 @@ func (f *folder) tally(bytes int, due int64) (before, after int64, err error) {
 		return 0, 0, err
 	}
 	added := int64(bytes+leastBytes-1) / leastBytes
-	if info.Size() == 0 {
-		added += due
+	if info.Size() == 0 { // several first saves may come at once, and must not seem to have outrun a shrink
+		return 0, due + added, f.root.Load().WriteFile(tallyName, make([]byte, due+added), 0o600)
 	}
 	_, err = file.Write(make([]byte, added))
 	return info.Size(), info.Size() + added, err
