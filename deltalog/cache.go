@@ -26,6 +26,12 @@ func damaged(store logstore.Store, file logstore.Entry, line int, err error) err
 	return corrupt(file.Name, line, err)
 }
 
+// damagedCheckpoint is like [damaged] for an action of a checkpoint, which may be in any of its parts.
+func (l *Log) damagedCheckpoint(set checkpointSet, err error) error {
+	caching.Forget(l.cached(), set.entries...)
+	return corrupt(set.names[0], 0, err)
+}
+
 // forget drops the files that a segment's state comes from, because one of them seems wrong. Sidecars have no part in
 // that state, and package checkpoint finds their damage.
 func (l *Log) forget(seg *segment) {

@@ -130,7 +130,7 @@ func (l *Log) checkpointed(ctx context.Context, set checkpointSet) (*Head, error
 		}
 		a, err := action.Parse(text)
 		if err != nil {
-			return nil, damaged(l.cached(), set.entries[0], 0, err)
+			return nil, l.damagedCheckpoint(set, err)
 		}
 		all.put(a)
 	}

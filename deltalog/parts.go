@@ -81,14 +81,14 @@ func (l *Log) parts(ctx context.Context, seg *segment, hinted *earlyOpen[*checkp
 	if p.Checkpoint, err = l.openCheckpoint(ctx, seg.checkpoint, hinted); err != nil {
 		return nil, errtext.Errorf("deltalog: %w", err)
 	}
-	if p.Metadata, err = l.metadataOf(ctx, p.Checkpoint, seg.checkpoint.entries[0]); err != nil {
+	if p.Metadata, err = l.metadataOf(ctx, p.Checkpoint, seg.checkpoint); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return p, nil
 }
 
-// metadataOf reads the metadata of a checkpoint. first is its first file.
-func (l *Log) metadataOf(ctx context.Context, c *checkpoint.Checkpoint, first logstore.Entry) (*action.Metadata, error) {
+// metadataOf reads the metadata of a checkpoint.
+func (l *Log) metadataOf(ctx context.Context, c *checkpoint.Checkpoint, set checkpointSet) (*action.Metadata, error) {
 	var metadata *action.Metadata
 	for text, err := range c.Actions(ctx) {
 		if err != nil {
@@ -96,14 +96,14 @@ func (l *Log) metadataOf(ctx context.Context, c *checkpoint.Checkpoint, first lo
 		}
 		a, err := action.Parse(text)
 		if err != nil {
-			return nil, damaged(l.cached(), first, 0, err)
+			return nil, l.damagedCheckpoint(set, err)
 		}
 		if m, ok := a.(*action.Metadata); ok {
 			metadata = m
 		}
 	}
 	if metadata == nil {
-		return nil, fmt.Errorf("deltalog: %s: %w", first.Name, ErrNoMetadata)
+		return nil, fmt.Errorf("deltalog: %s: %w", set.names[0], ErrNoMetadata)
 	}
 	return metadata, nil
 }

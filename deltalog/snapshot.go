@@ -215,7 +215,7 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 		}
 		a, err := action.Parse(text)
 		if err != nil {
-			return damaged(s.log.cached(), set.entries[0], 0, err)
+			return s.log.damagedCheckpoint(set, err)
 		}
 		s.apply(a)
 	}
