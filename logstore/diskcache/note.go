@@ -49,7 +49,9 @@ func (s *Store) saveNote(n note) {
 		return
 	}
 	data := append(binary.LittleEndian.AppendUint64(nil, checksum(text)), text...)
-	s.folder.withRoom(len(data), func() error { return s.folder.root.Load().WriteFile(s.noteName(n.Name), data, 0o600) })
+	s.folder.withRoom(len(data), func() error {
+		return s.folder.root.Load().WriteFile(s.noteName(n.Name), data, 0o600)
+	})
 }
 
 // noteOpened notes the entry of a checkpoint's file that the store has opened.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -41,7 +42,8 @@ var (
 
 // name returns the name of the segment that has a byte of a distant file.
 func (m format) name(key string, offset int64) string {
-	return key + m.separator + strconv.FormatInt(offset/m.bytes, 10) + extension
+	stem, _, _ := strings.Cut(key, stateMark)
+	return stem + m.separator + strconv.FormatInt(offset/m.bytes, 10) + extension
 }
 
 // slot returns where a block begins in its segment, given where it begins in the distant file.

@@ -223,9 +223,12 @@ func lastBytes(e logstore.Entry, n int64) span { return span{max(0, e.Size-n), e
 // last returns the last n bytes of b, or all if there are fewer.
 func last(b []byte, n int64) []byte { return b[max(0, int64(len(b))-n):] }
 
-// forget drops the blocks of a file in which a reader has found damage.
+// forget drops the blocks of a file in which a reader has found damage. Only the name and the size count.
 func (s *Store) forget(e logstore.Entry) {
 	if neverChanges(e.Name) || s.isData(e.Name) {
-		s.folder.drop(s.key(e), e.Size)
+		s.folder.drop(s.stem(e), e.Size)
+	}
+	if n, ok := s.note(e.Name); ok && n.Key != "" {
+		s.folder.drop(n.Key, e.Size)
 	}
 }

@@ -37,9 +37,6 @@ func Doubt(ctx context.Context, s logstore.Store, data io.ReaderAt, err error) {
 
 // drop forgets a file in memory and on the disk.
 func (c *Cache) drop(name string, e logstore.Entry) {
-	if kept, ok := c.get(name, entryKey).(logstore.Entry); ok && !identifies(e) { // the file was opened in memory
-		e = kept
-	}
 	e.Name = name
 	caching.Forget(c.Disk, e) // first, or another reader could bring the bytes back into memory
 	c.Forget(name)

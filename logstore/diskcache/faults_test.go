@@ -1,0 +1,85 @@
+package diskcache_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+// inWorld runs f on a table with some form of checkpoints, and a folder that has room.
+func inWorld(t *testing.T, f form, tags tagging, play func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, f, tags)
+		defer w.restart()
+		play(w)
+	})
+}
+
+// A large commit is kept under the ETag of a response, and its reader knows only that of the listing.
+func TestDamageLeavesTheCacheWhateverTheListedETag(t *testing.T) {
+	inWorld(t, classic, otherTags, func(w *world) {
+		w.store.drop(".parquet", "_last_checkpoint")
+		w.store.next = &fault{suffix: "0.json", place: 0.5}
+		if _, err := w.askSnapshot(conflict.Read{SQL: "id = 7"}); err == nil {
+			w.Fatal("the damage wasn't noticed")
+		}
+		if _, err := w.askSnapshot(conflict.Read{SQL: "id = 7"}); err != nil {
+			w.Error(err)
+		}
+	})
+}
+
+func TestAWrittenCheckpointLeavesTheCacheWhateverTheListedETag(t *testing.T) {
+	inWorld(t, classic, otherTags, func(w *world) {
+		w.commit()
+		succeed(w.briefly(func(log *deltalog.Log) error {
+			_, err := maintenance.Checkpoint(w.ctx, log, maintenance.CheckpointOptions{})
+			return err
+		}))
+		downloads := func() int {
+			w.store.parquetBytes = 0
+			must(w.askSnapshot(conflict.Read{SQL: "id = 7"}))
+			return w.store.parquetBytes
+		}
+		if n := downloads(); n > 0 {
+			w.Errorf("%d bytes of the written checkpoint are downloaded", n)
+		}
+		store := w.cached()
+		defer store.Close()
+		for e, err := range store.List(w.ctx, deltalog.Dir, "") {
+			succeed(err)
+			caching.Forget(store, e)
+		}
+		if downloads() == 0 {
+			w.Error("the checkpoint is still in the cache")
+		}
+	})
+}
+
+// An index keeps the files of its checkpoint open for hours, and may have nothing older to fall back on.
+func TestAnOpenCheckpointSurvivesSeveralDamagedResponses(t *testing.T) {
+	inWorld(t, classic, sameTags, func(w *world) {
+		w.store.drop("0.json")
+		must(w.askCommitter(conflict.Read{SQL: "id = 9999"}))
+		const places = 16
+		for i := range places {
+			question := fmt.Sprint("id = ", i*300)
+			succeed(os.RemoveAll(w.dir))
+			w.store.with(func() { w.store.next = &fault{suffix: ".parquet", place: float64(i) / places} })
+			_, err := w.askCommitter(conflict.Read{SQL: question})
+			w.Log(err)
+			if _, err := w.askCommitter(conflict.Read{SQL: question}); err != nil {
+				w.Errorf("%s: %v", question, err)
+			}
+		}
+		if w.store.damaged < 2 {
+			w.Errorf("%d responses were damaged", w.store.damaged)
+		}
+	})
+}
