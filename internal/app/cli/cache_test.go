@@ -8,12 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -83,5 +85,80 @@ func TestCacheRows(t *testing.T) {
 	command(exitDone, "upsert", table, one, "--key", "id", "--cache-rows", "--cache", dir)
 	if kept, err := os.ReadDir(filepath.Join(dir, "rows")); err != nil || len(kept) == 0 {
 		t.Error(kept, err)
+	}
+}
+
+// A remoteTable runs commands on a table in a simulated bucket.
+type remoteTable struct {
+	t               *testing.T
+	store           *bucket.Connection
+	checkpointBytes atomic.Int64 // that were read
+}
+
+const remoteURL = "s3://bucket/table"
+
+type closingConnection struct{ *bucket.Connection }
+
+func (closingConnection) Close() error { return nil }
+
+// newRemoteTable returns a table with a checkpoint and a later commit, and a file with a row for it.
+func newRemoteTable(t *testing.T) (r *remoteTable, rows string) {
+	r = &remoteTable{t: t}
+	r.store = (&bucket.Bucket{}).Connect(bucket.Line{Sent: func(op bucket.Op, name string, bytes int64) {
+		if strings.Contains(name, ".checkpoint.") && op != bucket.Put && op != bucket.PutIfAbsent {
+			r.checkpointBytes.Add(bytes)
+		}
+	}})
+	rows = filepath.Join(t.TempDir(), "rows.csv")
+	if err := os.WriteFile(rows, []byte("id,v\n7,x\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.run("append", remoteURL, rows, "--create")
+	r.run("append", remoteURL, rows)
+	r.run("checkpoint", remoteURL)
+	r.run("append", remoteURL, rows)
+	return r, rows
+}
+
+// run runs a command that must succeed. It returns the warnings, and how many bytes of checkpoints were downloaded.
+func (r *remoteTable) run(args ...string) (warnings string, downloaded int64) {
+	r.t.Helper()
+	open := func(context.Context, string, []string) (base.Store, error) { return closingConnection{r.store}, nil }
+	var stdout, stderr bytes.Buffer
+	if code := run(r.t.Context(), open, args, &stdout, &stderr); code != exitDone {
+		r.t.Fatal(args, code, stderr.String())
+	}
+	return stderr.String(), r.checkpointBytes.Swap(0)
+}
+
+func TestACacheThatCannotBeMadeIsOneWarning(t *testing.T) {
+	r, file := newRemoteTable(t)
+	for _, args := range [][]string{
+		{"read", remoteURL},
+		{"files", remoteURL, "--where", "id = 7"},
+		{"append", remoteURL, file},
+		{"upsert", remoteURL, file, "--key", "id", "--cache-rows"},
+	} {
+		warnings, _ := r.run(append(args, "--cache", filepath.Join(file, "cache"))...)
+		if strings.Count(warnings, "can't be used") != 1 {
+			t.Errorf("%v: the warnings are %q", args, warnings)
+		}
+	}
+}
+
+func TestCommandsThatVerifyOrDeleteReadTheStore(t *testing.T) {
+	for _, command := range [][]string{
+		{"stats", "--verify"}, {"stats", "--recompute", "--yes"}, {"checkpoint"}, {"clean", "--files", "--yes"},
+	} {
+		r, _ := newRemoteTable(t)
+		rest := []string{remoteURL, "--cache", t.TempDir()}
+		files := append([]string{"files", "--where", "id = 7"}, rest...)
+		r.run(files...)
+		if _, downloaded := r.run(files...); downloaded > 0 {
+			t.Fatalf("the cache lacks %d bytes of the checkpoint", downloaded)
+		}
+		if _, downloaded := r.run(append(command, rest...)...); downloaded == 0 {
+			t.Errorf("%v reads the cached checkpoint", command)
+		}
 	}
 }
