@@ -24,7 +24,8 @@ var otherFailures = []error{
 // asRefusal marks the error of a single request as a refusal, unless it is known to be something else. Stores have many
 // words for a lock or a hold. Use it only where a wrong guess merely leaves a file for later.
 func asRefusal(err error) error {
-	if volume.IsFull(err) || slices.ContainsFunc(otherFailures, func(other error) bool { return errors.Is(err, other) }) {
+	matches := func(other error) bool { return errors.Is(err, other) }
+	if volume.IsFull(err) || slices.ContainsFunc(otherFailures, matches) {
 		return err
 	}
 	if _, ok := errors.AsType[*net.OpError](err); ok {

@@ -72,14 +72,14 @@ type (
 	listedKey struct{ host.Private }
 )
 
-// Bypass returns a context whose reads neither use nor fill a cache. That includes all reads of the files that it opens.
+// Bypass returns a context whose reads neither use nor fill a cache. That includes reads of the files that it opens.
 func Bypass(ctx context.Context) context.Context { return context.WithValue(ctx, bypassKey{}, true) }
 
 // Bypassed reports whether a context comes from [Bypass].
 func Bypassed(ctx context.Context) bool { return ctx.Value(bypassKey{}) != nil }
 
-// Listed returns a context for reading files that the caller has listed. They must be sorted by name. A cache may return
-// what they held then, so don't pass the context to code that asks whether a file has changed.
+// Listed returns a context for reading files that the caller has listed. They must be sorted by name. A cache may
+// return what they held then, so don't pass the context to code that asks whether a file has changed.
 func Listed(ctx context.Context, files ...logstore.Entry) context.Context {
 	return context.WithValue(ctx, listedKey{}, files)
 }
