@@ -2,7 +2,6 @@ package diskcache_test
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"testing/synctest"
 
@@ -70,7 +69,7 @@ func TestAnOpenCheckpointSurvivesSeveralDamagedResponses(t *testing.T) {
 		const places = 16
 		for i := range places {
 			question := fmt.Sprint("id = ", i*300)
-			succeed(os.RemoveAll(w.dir))
+			w.deleteFolder()
 			w.store.with(func() { w.store.next = &fault{suffix: ".parquet", place: float64(i) / places} })
 			_, err := w.askCommitter(conflict.Read{SQL: question})
 			w.Log(err)

@@ -574,7 +574,7 @@ func (w *world) damageSidecar() {
 
 func (w *world) damageFolder() {
 	if w.random.IntN(4) == 0 {
-		succeed(os.RemoveAll(w.dir))
+		w.deleteFolder()
 		return
 	}
 	names := must(filepath.Glob(filepath.Join(w.dir, "*")))
@@ -600,4 +600,9 @@ func (w *world) damageFolder() {
 			w.Fatal(err)
 		}
 	}
+}
+
+func (w *world) deleteFolder() {
+	synctest.Wait() // a shrink would write its tally into the folder meanwhile
+	succeed(os.RemoveAll(w.dir))
 }
