@@ -19,7 +19,9 @@ func blamesBytes(err error) bool {
 
 // noted returns an error about the file, after it has dropped a file that may be to blame.
 func (p *parquetFile) noted(err *Error) error {
-	if blamesBytes(err) {
+	// Readers go on without a wrong page index, which may be wrong in the store, too. So that drops the file only once.
+	known := errors.Is(err, leaf.ErrIndex) && p.wrongIndex.Swap(true)
+	if blamesBytes(err) && !known {
 		p.forget()
 	}
 	return err

@@ -28,7 +28,7 @@ package diskcache
 //     package caching. The cache remembers no entry as true.
 //  2. Each block has a checksum. What is damaged, cut off or deleted is read again. No failure of the disk is an error,
 //     but the first one is a warning.
-//  3. Processes share a folder without locks. For one entry, all of them write the same bytes to the same place.
+//  3. Processes share a folder without locks. All of them write the same bytes to the same place.
 //  4. The limit bounds the bytes and the number of files, however short the processes are. No read waits for that: old
 //     segments are deleted in the background (limit.go). A full volume acts as a lower limit.
 //  5. Small files never push out a segment of a large file that was used within about an hour. Nor does the log push

@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/maintenance"
+	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // inWorld runs f on a table with some form of checkpoints, and a folder that has room.
@@ -61,20 +62,30 @@ func TestAWrittenCheckpointLeavesTheCacheWhateverTheListedETag(t *testing.T) {
 	})
 }
 
-// An index keeps the files of its checkpoint open for hours, and may have nothing older to fall back on.
+// A snapshot may keep the files of its checkpoint open for hours, and have nothing older to fall back on.
 func TestAnOpenCheckpointSurvivesSeveralDamagedResponses(t *testing.T) {
 	inWorld(t, classic, sameTags, func(w *world) {
 		w.store.drop("0.json")
-		must(w.askCommitter(conflict.Read{SQL: "id = 9999"}))
+		store := w.cached()
+		defer store.Close()
+		s := must(deltalog.Open(store, deltalog.Options{}).Snapshot(w.ctx, deltalog.SnapshotOptions{}))
+		defer s.Close()
+		ask := func(id int) error {
+			read := conflict.Read{SQL: fmt.Sprint("id = ", id)}
+			for _, err := range conflict.ListFiles(w.ctx, s, predicate.Env{}, read) {
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		}
 		const places = 16
 		for i := range places {
-			question := fmt.Sprint("id = ", i*300)
 			w.deleteFolder()
 			w.store.with(func() { w.store.next = &fault{suffix: ".parquet", place: float64(i) / places} })
-			_, err := w.askCommitter(conflict.Read{SQL: question})
-			w.Log(err)
-			if _, err := w.askCommitter(conflict.Read{SQL: question}); err != nil {
-				w.Errorf("%s: %v", question, err)
+			w.Log(ask(i * 300))
+			if err := ask(i * 300); err != nil {
+				w.Error(err)
 			}
 		}
 		if w.store.damaged < 2 {

@@ -164,12 +164,13 @@ func (f *file) ReadNear(p []byte, offset int64) bool {
 func (f *file) load(p []byte, offset int64) (missing span) {
 	f.mu.Lock()
 	open := f.recent
-	f.recent = segment{}
+	f.recent = segment{shortFirst: open.shortFirst}
 	f.mu.Unlock()
 
 	missing = f.store.folder.load(&open, f.key, f.entry.Size, p, offset)
 
 	f.mu.Lock()
+	f.recent.shortFirst = open.shortFirst
 	if f.keepsOpen {
 		f.recent, open = open, f.recent
 	}

@@ -55,25 +55,16 @@ func sameFile(a, b logstore.Entry) bool { return a.Size == b.Size && state(a) ==
 // layout names the form of segments. Those of other releases have other keys, and are deleted when room is needed.
 const layout = "2"
 
-// stateMark divides a key. The part before it names the segments, and the whole key goes into the checksums of their
-// blocks. So a reader can drop a file without knowing its ETag, which some stores spell differently in listings.
-const stateMark = "@"
-
-// key returns the key under which a file's blocks are kept.
+// key returns the name under which a file's blocks are kept.
 func (s *Store) key(e logstore.Entry) string {
 	if n, ok := s.note(e.Name); ok && n.Key != "" && sameFile(n.Entry, e) {
 		return n.Key
 	}
-	return s.stem(e) + stateMark + state(e)
-}
-
-// stem returns how the names of a file's segments begin, unless it was kept during its upload.
-func (s *Store) stem(e logstore.Entry) string {
-	stem := s.hash(e.Name, strconv.FormatInt(e.Size, 10), layout)
+	key := s.hash(e.Name, state(e), strconv.FormatInt(e.Size, 10), layout)
 	if e.Size <= segmentBytes {
-		stem = smallPrefix + stem
+		key = smallPrefix + key
 	}
-	return s.prefix(e.Name) + stem
+	return s.prefix(e.Name) + key
 }
 
 // prefix returns how the keys of a file begin. It marks the log where data files compete with it (invariant 5).

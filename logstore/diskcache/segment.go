@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -42,8 +41,7 @@ var (
 
 // name returns the name of the segment that has a byte of a distant file.
 func (m format) name(key string, offset int64) string {
-	stem, _, _ := strings.Cut(key, stateMark)
-	return stem + m.separator + strconv.FormatInt(offset/m.bytes, 10) + extension
+	return key + m.separator + strconv.FormatInt(offset/m.bytes, 10) + extension
 }
 
 // slot returns where a block begins in its segment, given where it begins in the distant file.
@@ -74,13 +72,23 @@ func blockSum(key string, block int64, data []byte) uint64 {
 type segment struct {
 	name string
 	file *os.File
+	// shortFirst is set if the last blocks came from a short segment. A failed open costs as much as one that succeeds.
+	shortFirst bool
+}
+
+// formats returns the order in which to look for blocks.
+func (s *segment) formats() (first, second format) {
+	if s.shortFirst {
+		return short, long
+	}
+	return long, short
 }
 
 func (s *segment) close() {
 	if s.file != nil {
 		s.file.Close() // only read: nothing is lost when closing fails
 	}
-	*s = segment{}
+	*s = segment{shortFirst: s.shortFirst}
 }
 
 // load fills p with the bytes at an offset of a distant file of some size. It returns the blocks from the first missing
@@ -90,9 +98,10 @@ func (f *folder) load(open *segment, key string, size int64, p []byte, offset in
 		return span{}
 	}
 	wanted := span{offset, offset + int64(len(p))}
-	for blocks := range long.split(wanted.widened(blockBytes, size)) {
-		for rest := range short.split(f.loadSegment(open, long, key, blocks, p, offset)) {
-			missing = missing.joined(f.loadSegment(open, short, key, rest, p, offset))
+	first, second := open.formats()
+	for blocks := range first.split(wanted.widened(blockBytes, size)) {
+		for rest := range second.split(f.loadSegment(open, first, key, blocks, p, offset)) {
+			missing = missing.joined(f.loadSegment(open, second, key, rest, p, offset))
 		}
 	}
 	if !missing.isEmpty() { // the segment may have been deleted, and its successor has the blocks next time
@@ -109,7 +118,7 @@ func (f *folder) loadSegment(open *segment, m format, key string, blocks span, p
 			return blocks
 		}
 		open.close()
-		*open = segment{name, file}
+		*open = segment{name: name, file: file, shortFirst: m == short}
 	}
 	buffer := bytepool.Get(withSums(blocks.to - blocks.from))
 	defer bytepool.Put(buffer)

@@ -144,7 +144,8 @@ func (s *Store) Open(ctx context.Context, name string) (logstore.File, error) {
 	}
 	// Some stores list other ETags than their responses have. A kept block shows that this one doesn't. A checkpoint
 	// is opened by its tail, and here only to see whether it has changed.
-	if e, ok := listed(ctx, name); ok && !isCheckpoint(name) {
+	e, isListed := listed(ctx, name)
+	if isListed && !isCheckpoint(name) {
 		if _, ok := s.kept(e, span{0, min(1, e.Size)}); ok {
 			return s.file(ctx, e, nil), nil
 		}
@@ -152,6 +153,9 @@ func (s *Store) Open(ctx context.Context, name string) (logstore.File, error) {
 	f, err := s.Store.Open(ctx, name)
 	if err != nil || !identifies(f.Entry()) {
 		return f, err
+	}
+	if isListed && !sameFile(e, f.Entry()) && !isCheckpoint(name) { // after damage, the caller couldn't name its blocks
+		return f, nil
 	}
 	return s.file(ctx, f.Entry(), f), nil
 }
@@ -223,12 +227,12 @@ func lastBytes(e logstore.Entry, n int64) span { return span{max(0, e.Size-n), e
 // last returns the last n bytes of b, or all if there are fewer.
 func last(b []byte, n int64) []byte { return b[max(0, int64(len(b))-n):] }
 
-// forget drops the blocks of a file in which a reader has found damage. Only the name and the size count.
+// forget drops the blocks of a file in which a reader has found damage.
 func (s *Store) forget(e logstore.Entry) {
 	if neverChanges(e.Name) || s.isData(e.Name) {
-		s.folder.drop(s.stem(e), e.Size)
+		s.folder.drop(s.key(e), e.Size)
 	}
-	if n, ok := s.note(e.Name); ok && n.Key != "" {
-		s.folder.drop(n.Key, e.Size)
+	if n, ok := s.note(e.Name); ok && !sameFile(n.Entry, e) { // a listing may have another ETag than the response had
+		s.folder.drop(s.key(n.Entry), n.Size)
 	}
 }

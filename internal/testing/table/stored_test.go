@@ -211,10 +211,9 @@ func TestKeysAndClaimsOfAnEarlierRelease(t *testing.T) {
 	})
 }
 
-// Segments have another layout now, so the folder is filled anew.
 func TestDiskCacheOfAnEarlierRelease(t *testing.T) {
-	// read returns how many bytes of Parquet files the lookups of a new process download.
-	read := func(dir string) (ofLog, ofRows int64) {
+	// read returns the requests for Parquet files that the lookups of a new process make.
+	read := func(dir string) (ofLog, ofRows int) {
 		synctest.Test(t, func(t *testing.T) {
 			store := storetest.Distant(storedKeyed(t))
 			cached, err := diskcache.New(store, filepath.Join(dir, "log"), diskcache.Options{Table: "keyed"})
@@ -229,9 +228,9 @@ func TestDiskCacheOfAnEarlierRelease(t *testing.T) {
 			})
 			for _, r := range sent {
 				if strings.HasSuffix(r.Name, ".checkpoint.parquet") {
-					ofLog += r.Bytes
+					ofLog++
 				} else if strings.HasSuffix(r.Name, ".parquet") {
-					ofRows += r.Bytes
+					ofRows++
 				}
 			}
 		})
@@ -241,9 +240,9 @@ func TestDiskCacheOfAnEarlierRelease(t *testing.T) {
 	if err := os.CopyFS(stored, os.DirFS(root+"/testdata/stored/587e6f43/cache")); err != nil {
 		t.Fatal(err)
 	}
-	coldLog, coldRows := read(stored)
+	coldLog, coldRows := read(t.TempDir())
 	if ofLog, ofRows := read(stored); ofLog >= coldLog || ofRows >= coldRows {
-		t.Errorf("%d bytes of the checkpoint and %d of rows; in the first process %d and %d",
+		t.Errorf("%d requests for the checkpoint and %d for rows; with an empty cache %d and %d",
 			ofLog, ofRows, coldLog, coldRows)
 	}
 }
