@@ -22,11 +22,24 @@ type Schedule struct {
 }
 
 // A tail counts the commits after a checkpoint.
-type tail struct{ version, bytes int64 }
+type tail struct {
+	version, bytes int64
+	heavy          int64 // the bytes that end the pause
+}
 
-// heavyTail is the size of the commits that end a pause. Each process that starts has to read them, which takes
-// seconds. [Last.Due] then weighs them against the size of the checkpoint.
-const heavyTail = 256 << 20
+const (
+	// heavyTail is the least size of the commits that end a pause. Each process that starts has to read them, which
+	// takes seconds.
+	heavyTail = 256 << 20
+	// heavyShare is their least share of a checkpoint's size, as a divisor. A busy table writes heavyTail in about the
+	// time of a checkpoint of gigabytes, which would then have no pauses.
+	heavyShare = 4
+)
+
+// tailAfter returns the empty tail of the next checkpoint, which is about as large as l.
+func (l Last) tailAfter(version int64) *tail {
+	return &tail{version: version, heavy: max(heavyTail, l.Bytes/heavyShare)}
+}
 
 // Run calls work if a version is due for a checkpoint, and no other call is running. After slow work the schedule
 // pauses, so that maintenance has only its share of the time, and with it of the processors and the bandwidth. The
@@ -69,7 +82,7 @@ func (s *Schedule) Run(
 		place.Release()
 		meter.End(run, succeeded)
 		took := time.Since(began)
-		s.end(version, began.Add(last.pauseAfter(ctx, log, took)), took, succeeded)
+		s.end(last.tailAfter(version), began.Add(last.pauseAfter(ctx, log, took)), took, succeeded)
 	}()
 	err = work(last)
 	succeeded = err == nil
@@ -93,7 +106,7 @@ func (s *Schedule) weighTail(ctx context.Context, log *deltalog.Log, version int
 		return
 	}
 	s.tail = t
-	if t.bytes >= heavyTail {
+	if t.bytes >= t.heavy {
 		s.pause = time.Time{}
 	}
 }
@@ -145,14 +158,14 @@ func (s *Schedule) cancel() {
 }
 
 // end records the outcome of work. If it keeps failing, it gets at most half of the time, even if it is urgent.
-func (s *Schedule) end(version int64, pause time.Time, took time.Duration, succeeded bool) {
+func (s *Schedule) end(after *tail, pause time.Time, took time.Duration, succeeded bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = false
 	s.pause = pause
 	if succeeded {
-		s.reached = version
-		s.tail = &tail{version: version}
+		s.reached = after.version
+		s.tail = after
 	} else {
 		s.retry = time.Now().Add(max(took, Slow))
 		s.tail = nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -62,4 +63,33 @@ func TestHeavyTailEndsThePauseAfterASuccess(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A busy table writes heavyTail while it writes a large checkpoint. Its pause lasts for a share of that one's size.
+func TestLargeCheckpointNeedsAHeavierTail(t *testing.T) {
+	const heavyCommits = 500
+	var commits []logstore.Entry
+	for version := range int64(8 * heavyCommits) {
+		commits = append(commits, logstore.Entry{Name: deltalog.CommitName(version), Size: heavyTail/heavyCommits + 1})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		hint := checkpoint.LastCheckpoint{Size: 1, SizeInBytes: 3 * heavyShare * heavyTail}
+		if err := store.Put(t.Context(), deltalog.Dir+"/_last_checkpoint", hint.Append(nil)); err != nil {
+			t.Fatal(err)
+		}
+		var s Schedule
+		var got []int
+		for version := longestTail; version < len(commits); version += busyInterval {
+			log := deltalog.Open(sizedLog{store, commits[:version+1]}, deltalog.Options{})
+			_ = s.Run(t.Context(), log, &action.Metadata{}, int64(version), time.Now(), func(Last) error {
+				got = append(got, version)
+				time.Sleep(time.Minute)
+				return nil
+			})
+		}
+		if want := []int{longestTail, longestTail + 3*heavyCommits}; !slices.Equal(got, want) {
+			t.Errorf("versions %v got a checkpoint, want %v", got, want)
+		}
+	})
 }
