@@ -96,6 +96,9 @@ func (e *encoder) strings(name string, list []string) {
 
 func (e *encoder) stringMap(name string, m map[string]*string) {
 	e.object(name, func() {
+		if len(m) == 0 { // as for most adds and removes, and sorting allocates even then
+			return
+		}
 		for _, key := range slices.Sorted(maps.Keys(m)) {
 			if v := m[key]; v != nil {
 				e.string(key, *v)

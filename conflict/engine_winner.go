@@ -124,9 +124,28 @@ func (r Result) Commit() []byte {
 	return encodeActions(r.Actions)
 }
 
-func encodeActions(actions []action.Action) (data []byte) {
+func encodeActions(actions []action.Action) []byte {
+	data := make([]byte, 0, expectedBytes(actions))
 	for _, a := range actions {
 		data = append(action.Append(data, a), '\n')
 	}
 	return data
+}
+
+// expectedBytes estimates the text of some actions. A buffer that grows by itself allocates five times its final size.
+func expectedBytes(actions []action.Action) (bytes int) {
+	const (
+		otherFields = 160
+		escapeShare = 4 // the quotes of statistics
+	)
+	for _, a := range actions {
+		bytes += otherFields
+		switch a := a.(type) {
+		case *action.Add:
+			bytes += len(a.Path) + len(a.Stats) + len(a.Stats)/escapeShare
+		case *action.Remove:
+			bytes += len(a.Path) + len(a.Stats) + len(a.Stats)/escapeShare
+		}
+	}
+	return bytes
 }

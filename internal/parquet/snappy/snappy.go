@@ -150,8 +150,8 @@ func next(dst, src []byte, d, s int) (dNext, sNext int) {
 		copy(to, src[s:])
 		return d + length, s + length
 	}
-	for len(to) > 0 { // the source may overlap the destination and then repeats
-		to = to[copy(to, dst[d-offset:d]):]
+	for done := 0; done < len(to); { // the source may overlap the destination. It then repeats, and doubles each time
+		done += copy(to[done:], dst[d-offset:d+done])
 	}
 	return d + length, s
 }
