@@ -15,6 +15,10 @@ func init() {
 		Uses:               (*Checkpoint).uses,
 		CheckedLiveActions: (*Checkpoint).checkedLiveActions,
 	})
+	bridge.Register(bridge.Downloads[Checkpoint, colstats.Layout]{
+		Prefetch: (*Checkpoint).prefetch,
+		Traffic:  (*Checkpoint).traffic,
+	})
 	bridge.Register(bridge.Replays[Checkpoint, Scan, Seen]{
 		Forget:        (*Checkpoint).forget,
 		CountAdds:     (*Checkpoint).countAdds,

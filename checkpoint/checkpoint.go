@@ -52,6 +52,9 @@ type Checkpoint struct {
 	life      *lifetime // nil unless it was made by Open
 	closed    atomic.Bool
 
+	size       int64        // bytes of files
+	downloaded atomic.Int64 // bytes of the pages that were requested, unless a disk cache had them
+
 	bytes atomic.Int64 // memory of text and files
 	plans planCache
 	found foundPages
@@ -61,6 +64,9 @@ type Checkpoint struct {
 // keptBytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and
 // files that the store has read whole. It grows as reads load page indexes. It takes constant time.
 func (c *Checkpoint) keptBytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
+
+// traffic returns the size of the checkpoint's open files, and how many bytes of their pages have been downloaded.
+func (c *Checkpoint) traffic() (size, downloaded int64) { return c.size, c.downloaded.Load() }
 
 // uses reports whether one of the checkpoint's Parquet files had this entry when it was opened. With a disk
 // cache, the file's entry may be that of a listing, whose time is more exact.
@@ -82,8 +88,9 @@ type parquetFile struct {
 	name   string
 	r      logstore.File
 	remote *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
-	// forget drops the file from a disk cache. It does so once, because some faults last, such as a wrong page index.
-	forget func()
+
+	forget     func()      // drops the file from a disk cache
+	wrongIndex atomic.Bool // a page has differed from the page index
 
 	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
 }
@@ -146,6 +153,9 @@ func (c *Checkpoint) openSidecars(ctx context.Context, names []string) error {
 	c.withFiles = true
 	files, err := c.openFiles(c.life, c.store, sidecars)
 	c.files = append(c.files[:len(c.files):len(c.files)], files...)
+	for _, p := range c.files {
+		c.size += p.r.Size()
+	}
 	return err
 }
 
@@ -236,11 +246,12 @@ func (c *Checkpoint) newParquetFile(
 ) (_ *parquetFile, err error) {
 	defer recovered(name, &err)
 	p := &parquetFile{name: name, r: r}
-	p.forget = sync.OnceFunc(func() { caching.Forget(c.store, r.Entry()) })
+	p.forget = func() { caching.Forget(c.store, r.Entry()) }
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
 		p.remote = ahead.NewPartial(r)
 		p.remote.KeptBytes = &c.bytes
+		p.remote.Downloaded = &c.downloaded
 		p.remote.Keep(r.Size()-int64(len(end)), end)
 		reader = p.remote
 	}
@@ -260,15 +271,14 @@ func (c *Checkpoint) newParquetFile(
 // fail adds the file, row group and column to an error. Cancellations, and errors that have a place already, stay as
 // they are.
 func (p *parquetFile) fail(group int, n *leaf.Node, err error) error {
-	var e *Error
-	if err == nil || errors.As(err, &e) || errors.Is(err, context.Canceled) ||
-		errors.Is(err, context.DeadlineExceeded) {
+	_, placed := errors.AsType[*Error](err)
+	if err == nil || placed || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	if chunk, ok := errors.AsType[*leaf.ChunkError](err); ok {
 		n, err = chunk.Node, chunk.Err
 	}
-	e = &Error{File: p.name, RowGroup: group, Err: err}
+	e := &Error{File: p.name, RowGroup: group, Err: err}
 	if n != nil {
 		e.Column = n.String()
 	}

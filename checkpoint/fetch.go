@@ -247,5 +247,25 @@ func (t *fetchTask) read(ctx context.Context, as addReader) (err error) {
 		}
 		*add.result = result
 	}
+	t.keepTinyChunks()
 	return nil
+}
+
+// tinyChunk is the size of a column chunk with one value for all rows, or with none.
+const tinyChunk = 512
+
+// keepTinyChunks saves later tasks from reading such chunks again. They lie between the larger ones, so each would take
+// a read of its own, or join two reads across the pages in between.
+func (t *fetchTask) keepTinyChunks() {
+	if t.pages.held == nil || t.plan.hasKept.Swap(true) {
+		return
+	}
+	for _, c := range t.plan.chunks {
+		if c.Bytes > tinyChunk {
+			continue
+		}
+		if data, _ := t.pages.held.View(c.Offset, int(c.Bytes)); data != nil {
+			t.file.remote.Keep(c.Offset, bytes.Clone(data))
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -42,7 +43,8 @@ type fetchPlan struct {
 	// requiredText is add.stats if the plan leaves out leaves of stats_parsed. An add that has only this struct then
 	// needs another plan.
 	requiredText *leaf.Node
-	bytes        int64 // memory of the plan
+	bytes        int64       // memory of the plan
+	hasKept      atomic.Bool // see [fetchTask.keepTinyChunks]
 }
 
 // maxPlanBytes limits the plans that a checkpoint keeps. That is enough for 200 GB in the usual pages of a megabyte.

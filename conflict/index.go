@@ -73,7 +73,9 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	// After Skip, unlike Begin, a committer checks files from before this moment even if the store's clock is wrong.
 	x.hazards.Skip(x.head.Version, x.head.Metadata, x.head.Timestamp())
 	x.polls = &gather.Reads[struct{}, pollResult]{Read: x.poll, Opened: host.Detach(ctx)}
-	x.files = fileindex.New(ctx, log, fileindex.Options{Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log)})
+	x.files = fileindex.New(ctx, log, fileindex.Options{
+		Memory: x.memory, Head: x.Head, Scanned: o.scanReporter(log), Warn: x.warn,
+	})
 	return x, nil
 }
 

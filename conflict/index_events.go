@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -80,6 +81,12 @@ func (e Scanned) String() string {
 		return text + "because the index is closed"
 	}
 	return text + "because the index has failed to answer"
+}
+
+// warn logs advice for the operator. It is no event, because an observer would ignore a kind that it doesn't know.
+func (x *Index) warn(text string) {
+	table := &logOps.State(x.log).Label
+	labels.Logger(table.Output(), cmp.Or(x.name, table.Name()), x.Head().Metadata).Warn("conflict: " + text)
 }
 
 // scanReporter returns what an index does with the report of a scan.

@@ -55,6 +55,12 @@ type Checkpoints[Checkpoint, Entry any] struct {
 	CheckedLiveActions func(*Checkpoint, context.Context) iter.Seq2[[]byte, error]
 }
 
+// Downloads has functions of package checkpoint, by which the index of files spares the network.
+type Downloads[Checkpoint, Layout any] struct {
+	Prefetch func(c *Checkpoint, ctx context.Context, layouts []*Layout, room int64, goOn func() bool)
+	Traffic  func(*Checkpoint) (size, downloaded int64)
+}
+
 // Replays has functions of package checkpoint, for snapshots and maintenance.
 type Replays[Checkpoint, Scan, Seen any] struct {
 	Forget        func(*Checkpoint)

@@ -131,12 +131,13 @@ func (c *Column) row(file int) int {
 	return int(c.codes[file])
 }
 
-// reordered is like take for all files, but keeps the codes.
+// reordered is like take, but keeps the codes.
 func (c *Column) reordered(files []int32) *Column {
 	if c.codes == nil {
 		return c.take(files)
 	}
 	taken := *c
+	taken.n = len(files)
 	taken.codes = make([]uint16, len(files))
 	for i, file := range files {
 		taken.codes[i] = c.codes[file]

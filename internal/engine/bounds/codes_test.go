@@ -78,10 +78,10 @@ func checkCodes(t *testing.T, table *schema.Table) {
 			if coded := c.codes != nil; coded != tt.coded {
 				t.Errorf("%+v: coded is %t", tt, coded)
 			}
-			for _, c := range []*Column{c, c.WithTree()} {
-				got, err := Search(t.Context(), p, []*Column{c}, c.n)
+			for _, c := range []*Chunked{Join(c), withTree(t, c)} {
+				got, err := Search(t.Context(), p, []*Chunked{c}, c.n)
 				if err != nil || !slices.Equal(got, want) {
-					t.Errorf("%+v, %s, tree %t: %d files, want %d: %v", tt, sql, c.HasTree(), len(got), len(want), err)
+					t.Errorf("%+v, %s, tree %t: %d files, want %d: %v", tt, sql, c.tree != nil, len(got), len(want), err)
 				}
 			}
 		}
@@ -116,13 +116,13 @@ func TestLongPartitionValuesAreNotExpanded(t *testing.T) {
 	c := builder.column()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	hulls := c.WithTree().tree.levels[0]
+	hulls := withTree(t, c).tree.levels[0]
 	runtime.ReadMemStats(&after)
 	if used := after.TotalAlloc - before.TotalAlloc; used > files*length/2 {
 		t.Errorf("building the tree allocates %d bytes", used)
 	}
-	if hulls.Bytes() > c.TreeBytes() {
-		t.Errorf("the hulls take %d bytes, but the tree counts as %d", hulls.Bytes(), c.TreeBytes())
+	if hulls.Bytes() > c.treeBytes() {
+		t.Errorf("the hulls take %d bytes, but the tree counts as %d", hulls.Bytes(), c.treeBytes())
 	}
 	if appendFiles(builder, 1, maxEntryBytes+1) {
 		t.Errorf("the builder has grown to %d bytes", builder.Bytes())

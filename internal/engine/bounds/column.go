@@ -7,7 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A Column has what [colstats.Facts] have, for any number of files.
+// A Column has what [colstats.Facts] have, for more files than a batch. It is a chunk of a [Chunked].
 type Column struct {
 	n            int
 	lower, upper *values // nil without bounds; the same pointer if they are equal, as for partition values
@@ -22,10 +22,9 @@ type Column struct {
 
 	keys  []*colstats.Keys // for each batch of the rows; nil for types without keys, and for temporary columns
 	whole *colstats.Facts  // of a column that is too short for a tree, and so is always scanned; otherwise nil
-	tree  *tree            // may be nil
 }
 
-// Bytes returns how much memory the column takes, without its tree.
+// Bytes returns how much memory the column takes.
 func (c *Column) Bytes() int64 {
 	words := cap(c.bounded) + cap(c.noNull) + cap(c.allNull) + cap(c.mayNaN)
 	bytes := 8*int64(words) + 2*int64(cap(c.codes))
@@ -201,9 +200,14 @@ func (b *Builder) Column() *Column {
 		c.lower.trim()
 		c.upper.trim()
 	}
+	c.prepareScans()
+	return c
+}
+
+// prepareScans makes what each scan of the whole column would make.
+func (c *Column) prepareScans() {
 	if c.n < minTreeFiles {
 		c.whole = new(c.facts(0, c.n))
 	}
 	c.makeKeys()
-	return c
 }

@@ -20,11 +20,11 @@ func TestColumnThatIsCopiedInPiecesKeepsItsFacts(t *testing.T) {
 		for column, source := range f.columns {
 			b := NewBuilder(colstats.Demand{Column: column, Bounds: true, Nulls: true}, 0)
 			for piece := range slices.Chunk(rows, 1+r.IntN(100)) {
-				if !b.AppendFiles(source, piece) {
+				if !b.AppendFiles(source.chunks[0], piece) {
 					t.Fatal("the bounds are too long")
 				}
 			}
-			f.columns[column] = b.Column()
+			f.columns[column] = Join(b.Column())
 		}
 		for range 30 {
 			f.compare(t, table, k.predicate(r), false)

@@ -1,8 +1,9 @@
 // Package bounds keeps the facts about a column of many files in memory, and searches them.
 //
 // A [Column] has the facts in log order. That order says nothing about the values, because Spark sorts a checkpoint by
-// path. So [Column.WithTree] also lists the files by their lower bounds, and builds a packed R-tree of one dimension
+// path. So [Chunked.WithTree] also lists the files by their lower bounds, and builds a packed R-tree of one dimension
 // over that list. Each node is a hull: it has the facts of one imaginary file with the rows of all files below it.
+// One tree covers all chunks, because each chunk has files from the whole range of values.
 //
 //	hulls     [0 … 59]                                [60 … 99]
 //	hulls     [0 … 19]            [20 … 59]           [60 … 79]           [80 … 99]

@@ -17,7 +17,7 @@ func TestScansShareTheKeysOfAColumn(t *testing.T) {
 		for _, n := range []int{100, colstats.MaxBatchLen + 100} {
 			f := newFiles(t, r, k, table, n, colstats.FullTrust)
 			for column, c := range f.columns {
-				checkKeptKeys(t, c, colstats.Demand{Column: column, Bounds: true, Nulls: true})
+				checkKeptKeys(t, c.chunks[0], colstats.Demand{Column: column, Bounds: true, Nulls: true})
 				f.columns[column] = c.WithoutTree()
 			}
 			for range 20 {

@@ -24,21 +24,49 @@ func AppendHits(hits []Hit, first int, r vectorized.Result) []Hit {
 }
 
 // Search returns the files that a program keeps, in order. There is a column of n files for each demand of its layout.
-func Search(ctx context.Context, p *vectorized.Program, columns []*Column, n int) ([]Hit, error) {
-	files, narrowed := candidates(ctx, p, columns)
-	if !narrowed {
-		return scan(ctx, p, columns, n)
+// All are cut into chunks at the same files.
+func Search(ctx context.Context, p *vectorized.Program, columns []*Chunked, n int) ([]Hit, error) {
+	files, covered := candidates(ctx, p, columns)
+	if len(files) == 0 {
+		return scanChunks(ctx, p, columns, covered, n)
 	}
 	taken := make([]*Column, len(columns))
 	for i, c := range columns {
-		taken[i] = c.take(files)
+		if taken[i] = c.take(files); taken[i] == nil {
+			return scanChunks(ctx, p, columns, 0, n)
+		}
 	}
 	hits, err := scan(ctx, p, taken, len(files))
+	if err != nil {
+		return nil, err
+	}
 	for i := range hits {
 		hits[i].File = int(files[hits[i].File])
 	}
 	slices.SortFunc(hits, func(a, b Hit) int { return a.File - b.File })
-	return hits, err
+	later, err := scanChunks(ctx, p, columns, covered, n)
+	return append(hits, later...), err
+}
+
+// scanChunks is like Search, but tests every file from one on, with which a chunk begins.
+func scanChunks(ctx context.Context, p *vectorized.Program, columns []*Chunked, first, n int) (all []Hit, _ error) {
+	for first < n {
+		length := n // a program may need no column
+		chunks := make([]*Column, len(columns))
+		for i, c := range columns {
+			chunks[i] = c.chunks[first/c.chunks[0].n]
+			length = chunks[i].n
+		}
+		hits, err := scan(ctx, p, chunks, length)
+		if err != nil {
+			return nil, err
+		}
+		for _, hit := range hits {
+			all = append(all, Hit{File: first + hit.File, All: hit.All})
+		}
+		first += length
+	}
+	return all, nil
 }
 
 // A descent is a search in the tree of one column.
@@ -46,44 +74,55 @@ type descent struct {
 	demand int
 	level  int     // of the tree; -1 once the descent has reached the files
 	nodes  []int32 // of that level, whose parents may match
+
+	uncovered int // files that the tree lacks
 }
+
+// cost returns what is left to test, in nodes.
+func (d *descent) cost() int { return len(d.nodes) + d.uncovered/scanShare }
 
 // scanShare is the share of the files, as a divisor, beyond which scanning all is faster than gathering the candidates.
 const scanShare = 8
 
-// candidates returns the files that one of the trees can't exclude. It returns false if no tree helps.
+// candidates returns the files that one of the trees can't exclude, among the first files that it covers. covered is 0
+// if no tree helps.
 //
 // It isn't known in advance which column excludes most. So each step continues the descent with the fewest nodes, and
 // a useless tree costs no more than the best one.
-func candidates(ctx context.Context, p *vectorized.Program, columns []*Column) (files []int32, narrowed bool) {
+func candidates(ctx context.Context, p *vectorized.Program, columns []*Chunked) (files []int32, covered int) {
 	var descents []*descent
 	for i, c := range columns {
-		if c.tree != nil {
-			top := len(c.tree.levels) - 1
-			descents = append(descents, &descent{demand: i, level: top, nodes: c.tree.appendChildren(nil, top, 0)})
+		if c.tree != nil && len(c.tree.levels) > 0 {
+			d := &descent{demand: i, level: len(c.tree.levels) - 1, nodes: c.tree.top()}
+			d.uncovered = c.n - len(c.tree.order)
+			descents = append(descents, d)
 		}
 	}
 	for len(descents) > 0 {
-		d := slices.MinFunc(descents, func(a, b *descent) int { return len(a.nodes) - len(b.nodes) })
+		d := slices.MinFunc(descents, func(a, b *descent) int { return a.cost() - b.cost() })
 		c := columns[d.demand]
-		if len(d.nodes) > c.n/scanShare {
+		if d.cost() > c.n/scanShare {
 			break
 		}
 		if d.level < 0 || len(d.nodes) == 0 {
-			return d.nodes, true
+			return d.nodes, len(c.tree.order)
 		}
 		if err := d.step(ctx, p, c.tree); err != nil {
 			break // a hull may fail where no file does, so the files decide
 		}
 	}
-	return nil, false
+	return nil, 0
 }
 
 // step moves a descent down by one level. The program knows nothing about the other columns, so it keeps every hull
 // that they might let match.
 func (d *descent) step(ctx context.Context, p *vectorized.Program, t *tree) error {
 	hulls := slices.Repeat([]*Column{{}}, len(p.Layout().Demands))
-	hulls[d.demand] = t.levels[d.level].take(d.nodes)
+	level := t.levels[d.level]
+	if len(d.nodes) < level.n {
+		level = level.take(d.nodes)
+	}
+	hulls[d.demand] = level
 	hits, err := scan(ctx, p, hulls, len(d.nodes))
 	if err != nil {
 		return err
@@ -96,6 +135,17 @@ func (d *descent) step(ctx context.Context, p *vectorized.Program, t *tree) erro
 	d.nodes = children
 	return nil
 }
+
+// counting has the numbers below topHulls. Nothing changes it.
+var counting = func() (numbers [topHulls]int32) {
+	for i := range numbers {
+		numbers[i] = int32(i)
+	}
+	return numbers
+}()
+
+// top returns the nodes of the last level.
+func (t *tree) top() []int32 { return counting[:t.levels[len(t.levels)-1].n] }
 
 // appendChildren appends the nodes of a level that have the given parent. The nodes of level -1 are the files.
 func (t *tree) appendChildren(nodes []int32, level, parent int) []int32 {
@@ -111,7 +161,7 @@ func (t *tree) appendChildren(nodes []int32, level, parent int) []int32 {
 
 var scratches = sync.Pool{New: func() any { return new(vectorized.Scratch) }}
 
-// scan is like Search, but tests every file.
+// scan tests every file of one chunk.
 func scan(ctx context.Context, p *vectorized.Program, columns []*Column, n int) (hits []Hit, err error) {
 	if n == 0 {
 		return nil, nil

@@ -1,7 +1,11 @@
 package bounds
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -117,12 +121,26 @@ func (k kind) predicate(r *rand.Rand) string {
 // files has the same facts as batches, and as columns with trees.
 type files struct {
 	batches []*colstats.Batch
-	columns map[*schema.Column]*Column
+	columns map[*schema.Column]*Chunked
 	n       int
 }
 
 // newFiles makes batches of odd lengths, and copies each in two steps, so that no range begins with a word.
 func newFiles(t *testing.T, r *rand.Rand, k kind, table *schema.Table, n int, trust colstats.Trust) files {
+	adds := make([]colstats.File, n)
+	for i := range adds {
+		adds[i] = k.add(r)
+	}
+	return filesOf(t, r, table, adds, trust, n)
+}
+
+// batchLength is that of the batches of files.
+const batchLength = 1001
+
+// filesOf is like newFiles, with chunks of some batches.
+func filesOf(
+	t *testing.T, r *rand.Rand, table *schema.Table, adds []colstats.File, trust colstats.Trust, chunkBatches int,
+) files {
 	layout := &colstats.Layout{Table: table}
 	for _, field := range table.Fields {
 		column, err := table.Lookup(field.Name)
@@ -131,13 +149,9 @@ func newFiles(t *testing.T, r *rand.Rand, k kind, table *schema.Table, n int, tr
 		}
 		layout.Demands = append(layout.Demands, colstats.Demand{Column: column, Bounds: true, Nulls: true})
 	}
-	adds := make([]colstats.File, n)
-	for i := range adds {
-		adds[i] = k.add(r)
-	}
-	f := files{n: n, columns: map[*schema.Column]*Column{}}
+	f := files{n: len(adds), columns: map[*schema.Column]*Chunked{}}
 	o := colstats.Options{Allocator: arrowtest.Allocator(t), Trust: trust}
-	for some := range slices.Chunk(adds, 1001) {
+	for some := range slices.Chunk(adds, batchLength) {
 		for b, err := range colstats.Batches(layout, slices.Values(some), o) {
 			if err != nil {
 				t.Fatal(err)
@@ -148,20 +162,35 @@ func newFiles(t *testing.T, r *rand.Rand, k kind, table *schema.Table, n int, tr
 		}
 	}
 	for i, demand := range layout.Demands {
-		builder := NewBuilder(demand, 0)
-		for _, b := range f.batches {
-			cut := r.IntN(b.Len())
-			if !builder.Append(b.Encoded(i), 0, cut) || !builder.Append(b.Encoded(i), cut, b.Len()) {
-				t.Fatal("the bounds are too long")
+		var chunks []*Column
+		for batches := range slices.Chunk(f.batches, chunkBatches) {
+			builder := NewBuilder(demand, 0)
+			for _, b := range batches {
+				cut := r.IntN(b.Len())
+				if !builder.Append(b.Encoded(i), 0, cut) || !builder.Append(b.Encoded(i), cut, b.Len()) {
+					t.Fatal("the bounds are too long")
+				}
 			}
+			chunks = append(chunks, builder.Column())
 		}
-		column := builder.Column()
-		if column.NeedsTree() {
-			column = column.WithTree()
-		}
-		f.columns[demand.Column] = column
+		f.columns[demand.Column] = withTree(t, chunks...)
 	}
 	return f
+}
+
+// withTree joins chunks, and gives them a tree if they need one.
+func withTree(t *testing.T, chunks ...*Column) *Chunked {
+	t.Helper()
+	c := Join(chunks...)
+	if !c.NeedsTree(math.MaxInt64) {
+		return c
+	}
+	const workers = 2
+	c, err := c.WithTree(t.Context(), math.MaxInt64, workers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 // compare compares a search with an evaluation of the batches. It returns how many tests the search made.
@@ -188,7 +217,7 @@ func (f files) compare(t *testing.T, table *schema.Table, sql string, reference 
 		first += all.Len()
 	}
 	p := compile(false)
-	var columns []*Column
+	var columns []*Chunked
 	for _, demand := range p.Layout().Demands {
 		columns = append(columns, f.columns[demand.Column])
 	}
@@ -221,6 +250,92 @@ func TestSearchEqualsTheSlowEvaluator(t *testing.T) {
 				t.Error("no predicate used a tree")
 			}
 		})
+	}
+}
+
+// shrinkTrees replaces each tree by one that lacks the room for some chunks.
+func (f files) shrinkTrees(t *testing.T, r *rand.Rand) {
+	columns := slices.SortedFunc(maps.Keys(f.columns), func(a, b *schema.Column) int {
+		return slices.Compare(a.Physical, b.Physical)
+	})
+	for _, column := range columns {
+		c := f.columns[column]
+		room := c.TreeBytes() * (4 + r.Int64N(4)) / 8
+		if c = c.WithoutTree(); !c.NeedsTree(room) {
+			continue
+		}
+		c, err := c.WithTree(t.Context(), room, 1)
+		if err != nil || c.TreeBytes() > room || len(c.tree.order) == f.n {
+			t.Fatalf("a tree of %d bytes has %d files and %d bytes: %v", room, len(c.tree.order), c.TreeBytes(), err)
+		}
+		f.columns[column] = c
+	}
+}
+
+// One tree covers all chunks or the first ones, of which some have no statistics at all. Invariant 1.
+func TestSearchOfChunksEqualsTheSlowEvaluator(t *testing.T) {
+	for seed, k := range kinds {
+		t.Run(k.name, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(uint64(seed), 2))
+			table := k.table(t)
+			adds := make([]colstats.File, 24*batchLength+r.IntN(batchLength))
+			for i := range adds {
+				adds[i] = k.add(r)
+			}
+			blank := r.IntN(24) * batchLength
+			for i := range batchLength {
+				adds[blank+i].Stats = ""
+			}
+			f := filesOf(t, r, table, adds, colstats.FullTrust, 1)
+			if seed%2 == 1 {
+				f.shrinkTrees(t, r)
+			}
+			searched := 0
+			for range allcases.Share(10, 40) {
+				const reference = false
+				if tests := f.compare(t, table, k.predicate(r), reference); tests < int64(f.n) {
+					searched++
+				}
+			}
+			if searched == 0 {
+				t.Error("no predicate used a tree")
+			}
+		})
+	}
+}
+
+// A key costs as many tests in any number of chunks, because their files are sorted together.
+func TestChunksCostASearchNothing(t *testing.T) {
+	const n = 40 * batchLength
+	for _, k := range []kind{
+		{"long", func(v int) string { return fmt.Sprint(v) }},
+		{"string", func(v int) string { return fmt.Sprintf(`"%06d"`, v) }},
+	} {
+		r := rand.New(rand.NewPCG(1, 3))
+		table := k.table(t)
+		adds := make([]colstats.File, n)
+		for i, v := range r.Perm(n) {
+			const stats = `{"numRecords":1,"minValues":{"a":%s},"maxValues":{"a":%[1]s},"nullCount":{"a":0}}`
+			adds[i].Stats = fmt.Sprintf(stats, k.value(v))
+		}
+		sql := "a = " + strings.ReplaceAll(k.value(n/2), `"`, "'")
+		const reference = false
+		inOne := filesOf(t, r, table, adds, colstats.FullTrust, n).compare(t, table, sql, reference)
+		inMany := filesOf(t, r, table, adds, colstats.FullTrust, 2).compare(t, table, sql, reference)
+		if inMany != inOne || inOne > topHulls {
+			t.Errorf("%s: %d tests in one chunk, and %d in twenty", k.name, inOne, inMany)
+		}
+	}
+}
+
+func TestCanceledTreeIsNoTree(t *testing.T) {
+	k := kind{"long", func(v int) string { return fmt.Sprint(v) }}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, c := range newFiles(t, rand.New(rand.NewPCG(1, 4)), k, k.table(t), minTreeFiles, 0).columns {
+		if _, err := c.WithoutTree().WithTree(ctx, math.MaxInt64, 1); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
 	}
 }
 

@@ -1,37 +1,66 @@
 package bounds
 
 import (
+	"context"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
 
 const (
 	// fanOut is how many files or hulls a hull covers.
 	fanOut = 32
+	// topHulls limits the last level. Testing that many hulls costs less than making a batch for one more level.
+	topHulls = 512
 	// minTreeFiles is the number of files from which on a search is faster than a scan.
 	minTreeFiles = 4096
 )
 
-// A tree has hulls over the files of a column, in the order of their lower bounds.
+// A tree has hulls over the files of a column, in the order of their lower bounds. If memory is short, it covers only the
+// first chunks, and each search scans the others.
 type tree struct {
+	bytes int64
 	order []int32 // the files
 	// Hull i of levels[0] covers the i-th group of fanOut files in order. Each further level covers the level before it
-	// in the same way. The last one has at most fanOut hulls.
+	// in the same way. The last one has at most topHulls hulls. There is no level if the hulls exceed Arrow's offsets.
 	levels []*Column
 }
 
-// HasTree reports whether the column has a tree.
-func (c *Column) HasTree() bool { return c.tree != nil }
+// TreeBytes returns about how much memory the column's tree takes, or 0 if it has none.
+func (c *Chunked) TreeBytes() int64 {
+	if c.tree == nil {
+		return 0
+	}
+	return c.tree.bytes
+}
 
-// NeedsTree reports whether a tree would make searches faster.
-func (c *Column) NeedsTree() bool { return c.tree == nil && c.lower != nil && c.n >= minTreeFiles }
+// NeedsTree reports whether the column has no tree, and one of at most room bytes would make searches faster.
+func (c *Chunked) NeedsTree(room int64) bool {
+	if c.tree != nil || c.n < minTreeFiles {
+		return false
+	}
+	covered, _ := c.fitting(room)
+	return covered.n >= minTreeFiles && slices.ContainsFunc(covered.chunks, (*Column).hasBounds)
+}
 
-// TreeBytes returns about how much memory a tree for the column takes.
-func (c *Column) TreeBytes() int64 {
+// fitting returns the first chunks, as many as a tree of room bytes can cover, and the size of that tree.
+func (c *Chunked) fitting(room int64) (covered *Chunked, bytes int64) {
+	for i, chunk := range c.chunks {
+		if bytes+chunk.treeBytes() > room {
+			return Join(c.chunks[:i]...), bytes
+		}
+		bytes += chunk.treeBytes()
+	}
+	return c, bytes
+}
+
+// treeBytes returns the share of a chunk in the memory of a tree.
+func (c *Column) treeBytes() int64 {
 	plain := c.Bytes()
 	if c.codes != nil { // hulls have none
 		plain = c.expandedBytes
@@ -40,29 +69,72 @@ func (c *Column) TreeBytes() int64 {
 }
 
 // WithoutTree returns the column without its tree.
-func (c *Column) WithoutTree() *Column {
+func (c *Chunked) WithoutTree() *Chunked {
 	plain := *c
 	plain.tree = nil
 	return &plain
 }
 
-// WithTree returns a column that needs a tree, with one. That takes about as long as a hundred scans.
-func (c *Column) WithTree() *Column {
-	ranges := c.withoutNaNBounds()
-	t := &tree{order: ranges.byLowerBound()}
-	for level := ranges.reordered(t.order); level.n > fanOut; {
-		level = level.hulls()
-		t.levels = append(t.levels, level)
+// WithTree returns a column that needs a tree, with one. That takes about as long as a few hundred scans. It fails only
+// if ctx ends, or a worker panics.
+func (c *Chunked) WithTree(ctx context.Context, room int64, workers int) (*Chunked, error) {
+	covered, bytes := c.fitting(room)
+	order, err := covered.byLowerBound(ctx, workers)
+	if err != nil {
+		return nil, err
+	}
+	level, err := covered.lowestHulls(ctx, workers, order)
+	if err != nil {
+		return nil, err
 	}
 	searchable := *c
-	searchable.tree = t
-	return &searchable
+	searchable.tree = &tree{order: order, levels: levelsFrom(level), bytes: bytes}
+	return &searchable, nil
+}
+
+// levelsFrom returns the levels of a tree, given the first one or nil.
+func levelsFrom(level *Column) (levels []*Column) {
+	if level == nil {
+		return nil
+	}
+	level.lower.trim()
+	level.upper.trim()
+	for ; level.n > topHulls; level = level.hulls() {
+		levels = append(levels, level)
+	}
+	level.prepareScans() // each search tests all of them
+	return append(levels, level)
+}
+
+// slabFiles is how many files are gathered at once for their hulls. It bounds the temporary memory.
+const slabFiles = 1024 * fanOut
+
+// lowestHulls returns the first level of a tree, or nil if its bounds are too long.
+func (c *Chunked) lowestHulls(ctx context.Context, workers int, order []int32) (*Column, error) {
+	hullsOf := func(_ context.Context, slab []int32) (*Column, error) {
+		if files := c.reordered(slab); files != nil {
+			return files.withoutNaNBounds().hulls(), nil
+		}
+		return nil, nil
+	}
+	var parts []*Column
+	slabs := slices.Collect(slices.Chunk(order, slabFiles))
+	for hulls, err := range ordered.Map(ctx, workers, ordered.Items(slabs), hullsOf, nil) {
+		if hulls == nil {
+			return nil, err
+		}
+		parts = append(parts, hulls)
+	}
+	if err := ctx.Err(); err != nil { // a level that lacks hulls would hide their files
+		return nil, err
+	}
+	return concat(parts), nil
 }
 
 // withoutNaNBounds returns the column with unknown bounds in place of NaN. Facts allow NaN only as both bounds, and a
 // hull might get it as one.
 func (c *Column) withoutNaNBounds() *Column {
-	if !arrow.IsFloating(c.upper.typ.ID()) {
+	if !c.hasBounds() || !arrow.IsFloating(c.upper.typ.ID()) {
 		return c
 	}
 	key, _ := c.upper.sortKeys()
@@ -73,52 +145,6 @@ func (c *Column) withoutNaNBounds() *Column {
 		bitset.SetIf(ranges.bounded, row, bitset.Has(c.bounded, row) && key(row) != nan)
 	}
 	return &ranges
-}
-
-// byLowerBound returns the files in the order of their lower bounds. Files without bounds come last, so that they
-// spoil few hulls.
-func (c *Column) byLowerBound() []int32 {
-	keys := boxes.Builder{Expected: c.rows()}
-	number, text := c.lower.sortKeys()
-	for row := range c.rows() {
-		if number != nil {
-			keys.AddNumber(number(row))
-		} else {
-			keys.AddText(text(row))
-		}
-	}
-	var bounded, onlyNulls, unknown []int32
-	for file := range int32(c.n) {
-		switch row := c.row(int(file)); {
-		case bitset.Has(c.allNull, row):
-			onlyNulls = append(onlyNulls, file)
-		case !bitset.Has(c.bounded, row):
-			unknown = append(unknown, file)
-		default:
-			bounded = append(bounded, file)
-		}
-	}
-	order := make([]int32, len(bounded), c.n)
-	c.sortByKey(order, bounded, keys.Column())
-	order = append(order, onlyNulls...)
-	return append(order, unknown...)
-}
-
-// sortByKey copies files to dst by a counting sort. keys has the key of each row.
-func (c *Column) sortByKey(dst, files []int32, keys *boxes.Column) {
-	rankOf := func(file int32) int32 { return keys.Code(int32(c.row(int(file)))) }
-	next := make([]int32, c.rows()+1) // by rank: the place of the next file
-	for _, file := range files {
-		next[rankOf(file)+1]++
-	}
-	for rank := range c.rows() {
-		next[rank+1] += next[rank]
-	}
-	for _, file := range files {
-		rank := rankOf(file)
-		dst[next[rank]] = file
-		next[rank]++
-	}
 }
 
 // hulls returns the hull of each group of fanOut files (invariant 1).

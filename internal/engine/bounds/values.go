@@ -79,6 +79,18 @@ func (v *values) appendTexts(a array.BinaryLike, from, to int) {
 	}
 }
 
+// appendValues appends all n values of w. For a nil w, it appends placeholders.
+func (v *values) appendValues(w *values, n int) {
+	if w == nil {
+		v.appendArray(nil, 0, n)
+		return
+	}
+	if v.width == 0 {
+		v.offsets = appendShifted(v.offsets, w.offsets[1:], int32(len(v.data)))
+	}
+	v.data = append(v.data, w.data...)
+}
+
 func (v *values) append(value []byte) {
 	v.data = append(v.data, value...)
 	if v.width == 0 {

@@ -13,6 +13,7 @@ import (
 
 var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
+	downloadOps   = bridge.Of[bridge.Downloads[checkpoint.Checkpoint, colstats.Layout]]()
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()

@@ -40,7 +40,7 @@ func (x *Index) evict(int64) {
 	}
 	old := x.swap(nil)
 	x.dropped = errTooLarge
-	x.evicted.Go(old.release) // closing the checkpoint may wait for the store
+	x.others.Go(old.release) // closing the checkpoint may wait for the store
 }
 
 // reclaimRoom drops a generation that lacks memory, if other tables have left clearly more for a new one since.

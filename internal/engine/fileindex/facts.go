@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -12,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 )
 
-// chunkFiles is how many files share a search tree. It bounds the time and the temporary memory for building one. Tests
+// chunkFiles is the length of a column's chunks. It bounds the temporary memory for decoding and sorting them. Tests
 // lower it.
 var chunkFiles = 1 << 20
 
@@ -35,13 +36,14 @@ type decoded struct {
 type column struct {
 	layout *colstats.Layout
 	demand int
-	chunks []*chunk // all but the last have chunkFiles files
+	// facts is only replaced by the same facts, with or without a tree. All chunks but the last have chunkFiles files.
+	facts  atomic.Pointer[bounds.Chunked]
 	uses   atomic.Int64
 	usedBy atomic.Int64 // the number of the last selection that used it
-}
 
-// A chunk is a part of a column. It is only replaced by the same facts, with or without a tree.
-type chunk = atomic.Pointer[bounds.Column]
+	mu      sync.Mutex
+	growing chan struct{} // closed when the tree that is being built is done; nil if there is none
+}
 
 func newFacts(mostFiles int, decode func(context.Context, *colstats.Layout) batches) *facts {
 	return &facts{batches: decode, mostFiles: mostFiles}
@@ -190,8 +192,7 @@ func (f *facts) decode(ctx context.Context, layout *colstats.Layout, room int64)
 		}
 	}
 	for i := range builders {
-		builders[i].endChunk()
-		d.columns = append(d.columns, builders[i].column)
+		d.columns = append(d.columns, builders[i].end())
 	}
 	return d, nil
 }
@@ -205,9 +206,10 @@ type columnBuilder struct {
 	mostFiles int
 	reserved  int // the most files of a chunk to make room for in advance; more might exceed the limit
 	files     int
-	open      *bounds.Builder // of the last chunk, unless that has ended
-	room      int64           // bytes for all columns
-	ended     int64           // bytes of the other chunks
+	chunks    []*bounds.Column // that have ended
+	open      *bounds.Builder  // of the last chunk, unless that has ended
+	room      int64            // bytes for all columns
+	ended     int64            // bytes of the other chunks
 }
 
 // append adds the facts about n files. It returns false if their bounds are too long.
@@ -235,11 +237,17 @@ func (b *columnBuilder) endChunk() {
 	if b.open == nil {
 		return
 	}
-	r := new(chunk)
-	r.Store(b.open.Column())
-	b.column.chunks = append(b.column.chunks, r)
-	b.ended += r.Load().Bytes()
+	chunk := b.open.Column()
+	b.chunks = append(b.chunks, chunk)
+	b.ended += chunk.Bytes()
 	b.open = nil
+}
+
+// end returns the column. The builder must not be used afterwards.
+func (b *columnBuilder) end() *column {
+	b.endChunk()
+	b.column.facts.Store(bounds.Join(b.chunks...))
+	return b.column
 }
 
 func (b *columnBuilder) bytes() int64 {
@@ -250,24 +258,12 @@ func (b *columnBuilder) bytes() int64 {
 }
 
 // search returns the files that the program of a selection keeps, in order. d has the columns for its layout.
-func (d *decoded) search(ctx context.Context, s *selection) (hits []bounds.Hit, err error) {
-	for _, c := range d.columns {
+func (d *decoded) search(ctx context.Context, s *selection) ([]bounds.Hit, error) {
+	columns := make([]*bounds.Chunked, len(d.columns))
+	for i, c := range d.columns {
 		c.uses.Add(1)
 		c.usedBy.Store(s.number)
+		columns[i] = c.facts.Load()
 	}
-	columns := make([]*bounds.Column, len(d.columns))
-	for first := 0; first < d.files; first += chunkFiles {
-		for i, c := range d.columns {
-			columns[i] = c.chunks[first/chunkFiles].Load()
-		}
-		found, err := bounds.Search(ctx, s.program, columns, min(chunkFiles, d.files-first))
-		if err != nil {
-			return nil, err
-		}
-		for _, hit := range found {
-			hit.File += first
-			hits = append(hits, hit)
-		}
-	}
-	return hits, nil
+	return bounds.Search(ctx, s.program, columns, d.files)
 }

@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,9 @@ type generation struct {
 	stored *stored // nil if there is no checkpoint
 	recent *recent
 	basis  ledger.Basis
+
+	// inBackground starts work that makes no request. Its context ends when the index is closed.
+	inBackground func(work func(context.Context))
 
 	overflow   *passes
 	selections atomic.Int64               // how many have begun
@@ -73,6 +77,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, detach func() bool) *genera
 		untold: map[int64]ledger.Fingerprint{},
 	}
 	g.refs.Store(1)
+	g.inBackground = func(work func(context.Context)) { x.inBackground(g, work) }
 	g.overflow = newPasses(x.life, g.readOverflow)
 	g.selectedAt.Store(parts.Version)
 	if parts.Checkpoint != nil {

@@ -23,6 +23,8 @@ type Options struct {
 	Head func() *deltalog.Head
 	// Scanned is told of each selection that had to scan. It may be nil.
 	Scanned func(context.Context, ScanReport)
+	// Warn logs advice for the operator. It may be nil.
+	Warn func(text string)
 }
 
 // retryAfter is how many scans or passes do without a generation or a column that has failed, before the next attempt.
@@ -38,7 +40,7 @@ type Index struct {
 
 	handle    *budget.Handle // has all but [usage.adds]; may be nil
 	addHandle *budget.Handle // may be nil
-	evicted   sync.WaitGroup // generations that are being released
+	others    sync.WaitGroup // release generations and build trees, beside the upkeep
 
 	life context.Context // ends with Close
 	end  context.CancelFunc
@@ -48,6 +50,8 @@ type Index struct {
 	bypass    atomic.Int64 // for how many more selections no generation is built
 	lacking   atomic.Int64 // for how many selections in a row files have seemed to be missing
 	building  gather.Relay // held while a generation is built, which takes requests
+	replacing atomic.Int64 // how many goroutines hold that lock, or wait for it
+	warned    atomic.Bool  // of downloads
 
 	mu      sync.Mutex    // protects the fields below
 	current *generation   // nil if there is none
@@ -70,7 +74,7 @@ func (x *Index) Close() {
 	x.end()
 	x.Reset()
 	x.Wait()
-	x.evicted.Wait()
+	x.others.Wait()
 }
 
 // Apply moves the index on by a commit that is in the log. It makes no request, and ignores commits that the index has.

@@ -63,25 +63,21 @@ func (g *generation) usage() usage {
 // addColumns counts some columns. Those with fewer than leastUses are cold.
 func (u *usage) addColumns(columns []*column, leastUses int64) {
 	for _, column := range columns {
-		for _, r := range column.chunks {
-			c := r.Load()
-			u.needed += c.Bytes()
-			if column.uses.Load() < leastUses {
-				u.cold += c.Bytes()
-			}
-			if c.HasTree() {
-				u.trees += c.TreeBytes()
-			}
+		c := column.facts.Load()
+		u.needed += c.Bytes()
+		if column.uses.Load() < leastUses {
+			u.cold += c.Bytes()
 		}
+		u.trees += c.TreeBytes()
 	}
 }
 
 // idleBytes returns what the idle columns take, without their trees.
 func (g *generation) idleBytes() (bytes int64) {
 	selections := g.selections.Load()
-	for column, r := range g.chunks() {
+	for column := range g.columns() {
 		if column.isIdle(selections) {
-			bytes += r.Load().Bytes()
+			bytes += column.facts.Load().Bytes()
 		}
 	}
 	return bytes
@@ -98,26 +94,24 @@ func (g *generation) dropIdleColumns() {
 	}
 }
 
-// chunks yields the chunks of all columns, beginning with the checkpoint's.
-func (g *generation) chunks() iter.Seq2[*column, *chunk] {
-	return func(yield func(*column, *chunk) bool) {
-		if g.stored != nil && !g.stored.facts.eachChunk(yield) {
+// columns yields all columns, beginning with the checkpoint's.
+func (g *generation) columns() iter.Seq[*column] {
+	return func(yield func(*column) bool) {
+		if g.stored != nil && !g.stored.facts.eachColumn(yield) {
 			return
 		}
 		for _, s := range g.recent.view.Load().segments {
-			if !s.facts.eachChunk(yield) {
+			if !s.facts.eachColumn(yield) {
 				return
 			}
 		}
 	}
 }
 
-func (f *facts) eachChunk(yield func(*column, *chunk) bool) bool {
+func (f *facts) eachColumn(yield func(*column) bool) bool {
 	for _, c := range f.columns() {
-		for _, r := range c.chunks {
-			if !yield(c, r) {
-				return false
-			}
+		if !yield(c) {
+			return false
 		}
 	}
 	return true
@@ -210,11 +204,7 @@ func (g *generation) shrink() {
 	if u.lines > g.roomForAdds() {
 		g.shrinkLines()
 	}
-	for _, r := range g.chunks() {
-		if c := r.Load(); c.HasTree() && g.spare() < 0 {
-			r.Store(c.WithoutTree())
-		}
-	}
+	g.dropTrees()
 	if g.tooLarge() && g.stored != nil {
 		g.stored.streaming.Store(retryAfter)
 		g.stored.facts.dropColumns()

@@ -91,16 +91,15 @@ func joinColumn(c *column, parts []part, files int) *column {
 		if source == nil {
 			return nil
 		}
-		for i, r := range source.chunks {
+		for i, chunk := range source.facts.Load().Chunks() {
 			rows := p.rows[i]
 			copyRange := func(open *bounds.Builder, from, to int) bool {
-				return open.AppendFiles(r.Load(), rows[from:to])
+				return open.AppendFiles(chunk, rows[from:to])
 			}
 			if !b.append(len(rows), copyRange) {
 				return nil
 			}
 		}
 	}
-	b.endChunk()
-	return b.column
+	return b.end()
 }

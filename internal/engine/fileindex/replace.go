@@ -42,6 +42,8 @@ func (c condition) holds(old, g *generation) bool {
 func (x *Index) replace(
 	ctx context.Context, old *generation, when condition, layouts ...*colstats.Layout,
 ) (newest int64, err error) {
+	x.replacing.Add(1)
+	defer x.replacing.Add(-1)
 	if err := x.building.Acquire(ctx); err != nil {
 		return unlisted, err
 	}
@@ -60,6 +62,9 @@ func (x *Index) replace(
 	defer g.release()
 	if !when.holds(old, g) {
 		return g.newest, nil
+	}
+	if when == ifReached { // only the upkeep has time for this
+		x.prefetch(ctx, old, g, layouts)
 	}
 	if when == always {
 		err = g.readListed(ctx, commits, layouts)

@@ -124,6 +124,7 @@ func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vect
 	g.selectedAt.Store(g.recent.version())
 	g.markSearched()
 	g.shrink()
+	x.warnOfDownloads(g)
 	if a.scanned || err == nil && g.tooLarge() {
 		x.scans.tell(ctx, at, errTooLarge, began)
 	}

@@ -2,10 +2,12 @@ package fileindex
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -67,7 +69,7 @@ func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program
 	}
 	s := &selection{number: g.selections.Add(1), version: at.Number, program: p}
 	if g.stored != nil {
-		if s.files, a.scanned, err = g.stored.survivors(ctx, s, g.roomForColumns); err != nil {
+		if s.files, a.scanned, err = g.storedSurvivors(ctx, s); err != nil {
 			return a, g.checkpointFailure(ctx, err)
 		}
 	}
@@ -83,4 +85,35 @@ func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program
 	a.doubtful = slices.ContainsFunc(s.files, func(f survivor) bool { return f.doubtful })
 	a.matches = matchesOf(s.files)
 	return a, nil
+}
+
+// storedSurvivors returns the files of the checkpoint that a selection keeps, including removed ones.
+func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files []survivor, streamed bool, err error) {
+	hits, err := g.searchStored(ctx, s)
+	if errors.Is(err, errTooLarge) {
+		inPass := &selection{program: s.program}
+		if err := g.stored.streams.join(ctx, inPass); err != nil {
+			return nil, true, err
+		}
+		return inPass.files, true, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	files, err = g.stored.adds(ctx, hits)
+	return files, false, err
+}
+
+// searchStored searches the columns of the checkpoint. It returns errTooLarge if they don't fit.
+func (g *generation) searchStored(ctx context.Context, s *selection) ([]bounds.Hit, error) {
+	g.stored.searching.Add(1)
+	defer g.stored.searching.Add(-1)
+	columns, err := g.stored.columnsFor(ctx, s.program.Layout(), g.roomForColumns)
+	if err == nil && g.stored.searching.Load() >= crowd {
+		err = g.awaitTrees(ctx, columns.columns...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return columns.search(ctx, s)
 }

@@ -28,6 +28,8 @@ type stored struct {
 	streaming atomic.Int64 // for how many more passes no column is decoded, because one didn't fit
 
 	failedReads atomic.Int64 // since the last one that succeeded
+	searching   atomic.Int64 // selections that wait for columns, or search them
+	touched     touched
 
 	// Selections that wait together fetch their adds together, so that a page is read and decoded once for all of
 	// them. Those that need many adds keep to themselves, because they would delay the others.
@@ -52,6 +54,7 @@ func newStored(opened context.Context, c *checkpoint.Checkpoint, stats colstats.
 	s.streams = newPasses(opened, s.stream)
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
+	s.touched.init(s.facts.mostFiles)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch
 	s.fewAdds.Opened = opened
@@ -108,29 +111,6 @@ func (s *stored) columnsFor(ctx context.Context, layout *colstats.Layout, room f
 		s.streaming.Store(retryAfter)
 	}
 	return columns, err
-}
-
-// survivors returns the files that a selection keeps, including removed ones. room is that of [stored.columnsFor].
-func (s *stored) survivors(
-	ctx context.Context, wanted *selection, room func() int64,
-) (files []survivor, streamed bool, err error) {
-	columns, err := s.columnsFor(ctx, wanted.program.Layout(), room)
-	if errors.Is(err, errTooLarge) {
-		inPass := &selection{program: wanted.program}
-		if err := s.streams.join(ctx, inPass); err != nil {
-			return nil, true, err
-		}
-		return inPass.files, true, nil
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	hits, err := columns.search(ctx, wanted)
-	if err != nil {
-		return nil, false, err
-	}
-	files, err = s.adds(ctx, hits)
-	return files, false, err
 }
 
 // adds returns the adds of some files. It reads all that aren't cached together.
@@ -197,6 +177,7 @@ func (s *stored) withNeighbors(files []int) []int {
 
 // read reads the adds at some positions, which must ascend.
 func (s *stored) read(ctx context.Context, files []int) (map[int]storedAdd, error) {
+	s.touched.note(files)
 	var selections []colstats.Selection
 	rest := files
 	for _, batch := range s.sources.Load().batches {

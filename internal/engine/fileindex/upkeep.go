@@ -23,9 +23,6 @@ const rebuildShare = 8
 // minChangesToRebuild is a variable, so that tests can lower it.
 var minChangesToRebuild int64 = 10_000
 
-// treeUses is how often a column is used before it gets trees. A program that scans a table once needs none.
-const treeUses = 2
-
 // startUpkeep starts the work that a generation needs, unless such work is under way.
 func (x *Index) startUpkeep(g *generation) {
 	if !x.needsRebuild(g) && g.nextTree(treeUses) == nil {
@@ -61,11 +58,7 @@ func (x *Index) Wait() {
 }
 
 func (x *Index) keepUp(g *generation) {
-	defer func() {
-		if recover() != nil { // a bug must not end the caller's program, and the log has the same answers
-			x.abandon(g, errPanicked, retryAfter)
-		}
-	}()
+	defer x.survivePanic(g)
 	g.buildTrees(x.life, treeUses)
 	if !x.needsRebuild(g) {
 		return
@@ -77,6 +70,29 @@ func (x *Index) keepUp(g *generation) {
 		_, _ = x.replace(x.life, g, ifNotOlder, g.layoutsInUse()...)
 	case g.hasNewerCheckpoint(x.life):
 		_, _ = x.replace(x.life, g, ifReached, g.layoutsInUse()...)
+	}
+}
+
+// inBackground starts some work for a generation, beside its upkeep.
+func (x *Index) inBackground(g *generation, work func(context.Context)) {
+	run := func() {
+		defer x.survivePanic(g)
+		work(x.life)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.life.Err() != nil { // Close may be waiting already, and the work ends at once
+		go run()
+		return
+	}
+	x.others.Go(run)
+}
+
+// survivePanic is deferred by work in the background. A bug must not end the caller's program, and the log has the same
+// answers.
+func (x *Index) survivePanic(g *generation) {
+	if recover() != nil {
+		x.abandon(g, errPanicked, retryAfter)
 	}
 }
 
@@ -135,24 +151,6 @@ func (g *generation) resetChanges() {
 	g.knownWeight.Store(v.weight)
 }
 
-// nextTree returns a chunk that needs a tree and has room for it, among the columns with at least the given uses.
-func (g *generation) nextTree(uses int64) *chunk {
-	room := g.spare() - g.slack()
-	for column, r := range g.chunks() {
-		if c := r.Load(); c.NeedsTree() && column.uses.Load() >= uses && c.TreeBytes() <= room {
-			return r
-		}
-	}
-	return nil
-}
-
-func (g *generation) buildTrees(ctx context.Context, uses int64) {
-	for r := g.nextTree(uses); r != nil && ctx.Err() == nil; r = g.nextTree(uses) {
-		r.Store(r.Load().WithTree())
-		g.shrink()
-	}
-}
-
 // warmUp prepares a generation to take over from one that can still answer, so that no caller notices the change. It
 // decodes some columns, and reads the listed commits and those that arrive meanwhile.
 func (g *generation) warmUp(
@@ -186,7 +184,7 @@ func (g *generation) warmUp(
 func (g *generation) layoutsInUse() []*colstats.Layout {
 	layouts := map[*schema.Table]*colstats.Layout{}
 	var listed decoded
-	for c := range g.chunks() {
+	for c := range g.columns() {
 		unused := c.uses.Load() == 0 || g.overflows() && c.isIdle(g.selections.Load())
 		if unused || listed.column(c.layout, c.demand) != nil {
 			continue

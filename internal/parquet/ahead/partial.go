@@ -1,8 +1,11 @@
 package ahead
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -13,18 +16,22 @@ import (
 type Partial struct {
 	// KeptBytes, unless it is nil, grows by the size of each range that is kept. Set it before the first use.
 	KeptBytes *atomic.Int64
+	// Downloaded likewise grows by each range that a [Window] requests, unless a local disk has it.
+	Downloaded *atomic.Int64
 
 	file  io.ReaderAt
 	until func() context.Context // see Until; may be nil
 
 	mu   sync.RWMutex
-	kept []kept
+	kept []kept // sorted by offset. None contains another, so their ends ascend, too
 }
 
 type kept struct {
 	offset int64
 	data   []byte
 }
+
+func (k kept) end() int64 { return k.offset + int64(len(k.data)) }
 
 // NewPartial returns a reader of a file of which nothing is in memory yet.
 func NewPartial(file io.ReaderAt) *Partial { return &Partial{file: file} }
@@ -34,14 +41,48 @@ func Until(file io.ReaderAt, ctx func() context.Context) *Partial {
 	return &Partial{file: file, until: ctx}
 }
 
+// innermost returns the Partial that reads the file itself, or nil if a reader is no Partial.
+func innermost(file io.ReaderAt) *Partial {
+	p, _ := file.(*Partial)
+	if p != nil {
+		return cmp.Or(innermost(p.file), p)
+	}
+	return nil
+}
+
+// countDownload adds a range to the Downloaded of a file.
+func countDownload(file io.ReaderAt, r Range) {
+	if p := innermost(file); p != nil && p.Downloaded != nil {
+		p.Downloaded.Add(r.Bytes)
+	}
+}
+
 // Keep adds bytes of the file that have been read. The caller must not change them any more.
 func (p *Partial) Keep(offset int64, data []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.kept = append(p.kept, kept{offset, data})
-	if p.KeptBytes != nil {
-		p.KeptBytes.Add(int64(len(data)))
+	added := kept{offset, data}
+	if p.view(offset, len(data)) != nil {
+		return
 	}
+	first := sort.Search(len(p.kept), func(i int) bool { return p.kept[i].offset >= offset })
+	last, growth := first, len(data)
+	for ; last < len(p.kept) && p.kept[last].end() <= added.end(); last++ {
+		growth -= len(p.kept[last].data)
+	}
+	p.kept = slices.Replace(p.kept, first, last, added)
+	if p.KeptBytes != nil {
+		p.KeptBytes.Add(int64(growth))
+	}
+}
+
+// view is View for the ranges of p itself. The caller holds mu.
+func (p *Partial) view(offset int64, n int) []byte {
+	i := sort.Search(len(p.kept), func(i int) bool { return p.kept[i].offset > offset }) - 1
+	if i < 0 || offset+int64(n) > p.kept[i].end() {
+		return nil
+	}
+	return p.kept[i].data[offset-p.kept[i].offset:][:n:n]
 }
 
 // Load reads a range and keeps it, unless it is in memory.
@@ -82,10 +123,8 @@ func (p *Partial) LoadInto(ctx context.Context, offset int64, data []byte) error
 func (p *Partial) View(offset int64, n int) ([]byte, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	for _, k := range p.kept {
-		if from := offset - k.offset; from >= 0 && from+int64(n) <= int64(len(k.data)) {
-			return k.data[from : from+int64(n) : from+int64(n)], nil
-		}
+	if v := p.view(offset, n); v != nil {
+		return v, nil
 	}
 	if whole, ok := p.file.(*Partial); ok {
 		return whole.View(offset, n)

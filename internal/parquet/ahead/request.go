@@ -24,6 +24,17 @@ type earlyReader interface {
 	ReadEarly(ctx context.Context, offset, n int64, memory func() ([]byte, error)) error
 }
 
+// A nearReader is a file that may have some parts on a local disk: see package diskcache.
+type nearReader interface {
+	ReadNear(p []byte, offset int64) bool
+}
+
+// ReadNear fills p if that takes no request, and reports whether it did.
+func ReadNear(file io.ReaderAt, p []byte, offset int64) bool {
+	near, ok := origin(file).(nearReader)
+	return ok && near.ReadNear(p, offset)
+}
+
 // These are files that have to read into buffers of their own, and can hand them over: see package hedge.
 type (
 	pooledReader interface {
@@ -44,6 +55,7 @@ var errNoMemory = errors.New("no memory for a response")
 func (b *Buffer) read(ctx context.Context, r Range) (*[]byte, error) {
 	w := b.window
 	if early, ok := origin(b.file).(earlyReader); ok && !w.slow.Load() && ctx.Err() == nil {
+		countDownload(b.file, r)
 		waitedLong := false
 		data, err := readEarly(ctx, early, r, func() error {
 			for {
@@ -102,20 +114,29 @@ func readEarly(ctx context.Context, file earlyReader, r Range, admit func() erro
 
 // origin returns the file that a reader sends its requests to.
 func origin(file io.ReaderAt) io.ReaderAt {
-	if p, ok := file.(*Partial); ok {
-		return origin(p.file)
+	if p := innermost(file); p != nil {
+		return p.file
 	}
 	return file
 }
 
 // readPooled reads a range into a buffer of [bytepool]. With an error, the buffer may be nil.
 func readPooled(ctx context.Context, file io.ReaderAt, r Range) (*[]byte, error) {
-	if pooled, ok := origin(file).(pooledReader); ok && !holds(file, r) {
-		buffer, n, err := pooled.ReadPooled(ctx, r.Offset, int(r.Bytes))
-		return buffer, checkFull(n, int(r.Bytes), err)
-	}
 	buffer := bytepool.Get(r.Bytes)
-	return buffer, readFull(ctx, file, *buffer, r.Offset)
+	if holds(file, r) || ctx.Err() != nil {
+		return buffer, readFull(ctx, file, *buffer, r.Offset)
+	}
+	if ReadNear(file, *buffer, r.Offset) { // that needs no guard, whose timers and goroutine would cost as much
+		return buffer, nil
+	}
+	countDownload(file, r)
+	pooled, ok := origin(file).(pooledReader)
+	if !ok {
+		return buffer, readFull(ctx, file, *buffer, r.Offset)
+	}
+	bytepool.PutWeak(buffer)
+	buffer, n, err := pooled.ReadPooled(ctx, r.Offset, int(r.Bytes))
+	return buffer, checkFull(n, int(r.Bytes), err)
 }
 
 // readFull fills p, or fails.

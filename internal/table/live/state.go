@@ -69,7 +69,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.reporter.onError = o.OnError
 	s.reporter.table = &logOps.State(log).Label
 	s.files = fileindex.New(ctx, log, fileindex.Options{
-		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan,
+		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan, Warn: s.warn,
 	})
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
