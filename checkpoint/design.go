@@ -38,7 +38,8 @@ package checkpoint
 //
 // colstats.ReadAdds reads selected adds with a fetcher and a seeker, too (fetch.go). It reads only their pages, and
 // stats_parsed only for adds without a text. With known pages, a call takes one round trip. The checkpoint keeps
-// bookmarks in the large pages of other writers, so that later calls read about 64 KiB of a page.
+// bookmarks in the large pages of other writers, so that later calls read about 64 KiB of a page. It also keeps column
+// chunks of a few bytes. prefetch.go brings the pages of all adds to a disk cache, and cache.go drops damaged ones.
 //
 // Writing (write*.go)
 //

@@ -19,6 +19,7 @@ import (
 const (
 	prefetchBytes    = 1 << 20 // of a request
 	prefetchRequests = 8
+	longestPause     = time.Second // a longer round has met a stall, and callers may wait for the prefetch to end
 )
 
 // A fileRange is a part of a remote file.
@@ -44,7 +45,10 @@ func (c *Checkpoint) prefetch(ctx context.Context, layouts []*colstats.Layout, r
 	}
 	for round := range slices.Chunk(missing, prefetchRequests) {
 		began := time.Now()
-		if !goOn() || readAndDrop(ctx, round) != nil || retry.Machine.Sleep(ctx, time.Since(began)) != nil {
+		if !goOn() || readAndDrop(ctx, round) != nil {
+			return
+		}
+		if retry.Machine.Sleep(ctx, min(time.Since(began), longestPause)) != nil {
 			return
 		}
 	}

@@ -111,8 +111,9 @@ type Config struct {
 	CacheBytes int64         // the memory for the table's files and keys; 0 means 256 MiB
 	Logger     *slog.Logger  // nil means slog.Default()
 
-	// CacheDir is a local folder for the pages that upserts read from a distant table, as in [deltaskip.Options]. It
-	// survives a restart. DiskBytes is about how much it may hold for all tables; 0 means 10 GiB.
+	// CacheDir is a local folder for the log of a distant table and the pages that upserts read, as in
+	// [deltaskip.Options]. It survives a restart.
+	// DiskBytes is about how much it may hold for all tables; 0 means 10 GiB.
 	CacheDir  string
 	DiskBytes int64
 }

@@ -2,10 +2,13 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
@@ -53,5 +56,12 @@ func (s *Schedule) After(
 	if written != nil && err == nil {
 		s.outlook.LookAhead(ctx, logger(), log, clock(o.Now))
 	}
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		hedge.Drain(log.Guarded(), time.Now().Add(drainTime))
+	}
 	return written, label.Named(err)
 }
+
+// drainTime is how long a canceled checkpoint waits for its requests. A program cancels it to shut down, and then
+// closes the store.
+const drainTime = time.Second

@@ -31,5 +31,5 @@ package diskcache
 //  3. Processes share a folder without locks. All of them write the same bytes to the same place.
 //  4. The limit bounds the bytes and the number of files, however short the processes are. No read waits for that: old
 //     segments are deleted in the background (limit.go). A full volume acts as a lower limit.
-//  5. Small files never push out a segment of a large file that was used within about an hour. Nor does the log push
-//     out such a segment of a data file.
+//  5. Small files never push out a segment of a large file that was used within about an hour. But where the log
+//     and data files compete, the pages that were used in the last ten minutes go last.

@@ -27,9 +27,9 @@ const (
 	smallAge = time.Hour
 	// logPrefix begins the keys of the log in a store that also keeps data files. smallPrefix may follow it.
 	logPrefix = "log-"
-	// logAge is added to the age of these segments. A busy table writes a whole checkpoint every few minutes, which
-	// would push out the pages of its keys, also those of small files.
-	logAge = smallAge + time.Hour
+	// busyTime is for how long after its use a segment of a data file outranks those segments. A busy table writes a
+	// whole checkpoint every few minutes, which would push out the pages of its keys.
+	busyTime = 10 * time.Minute
 
 	// tallyName is a file that grows by a byte for each leastBytes that any process saves. It is reset when a shrink
 	// has ended. So a short process needn't measure the folder, and many of them can't fill it unnoticed.
@@ -133,6 +133,9 @@ func (f *folder) shrink(full bool) {
 	slices.SortFunc(all, func(a, b fs.FileInfo) int {
 		return cmp.Or(countedTime(a).Compare(countedTime(b)), cmp.Compare(a.Name(), b.Name()))
 	})
+	if slices.ContainsFunc(all, isOfLog) {
+		all = busyPagesLast(all)
+	}
 	limit := f.limit
 	if full {
 		limit = min(limit, total)
@@ -152,13 +155,23 @@ func countedBytes(segment fs.FileInfo) int64 { return max(segment.Size(), leastB
 
 // countedTime returns when a segment counts as last used.
 func countedTime(segment fs.FileInfo) time.Time {
-	used := segment.ModTime()
-	name, ofLog := strings.CutPrefix(segment.Name(), logPrefix)
-	if ofLog {
-		used = used.Add(-logAge)
+	if strings.HasPrefix(strings.TrimPrefix(segment.Name(), logPrefix), smallPrefix) {
+		return segment.ModTime().Add(-smallAge)
 	}
-	if strings.HasPrefix(name, smallPrefix) {
-		used = used.Add(-smallAge)
+	return segment.ModTime()
+}
+
+func isOfLog(segment fs.FileInfo) bool { return strings.HasPrefix(segment.Name(), logPrefix) }
+
+// busyPagesLast moves the segments of data files that are in use behind all others.
+func busyPagesLast(segments []fs.FileInfo) []fs.FileInfo {
+	var others, busy []fs.FileInfo
+	for _, segment := range segments {
+		if !isOfLog(segment) && time.Since(segment.ModTime()) < busyTime {
+			busy = append(busy, segment)
+		} else {
+			others = append(others, segment)
+		}
 	}
-	return used
+	return append(others, busy...)
 }

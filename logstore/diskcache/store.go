@@ -142,8 +142,8 @@ func (s *Store) Open(ctx context.Context, name string) (logstore.File, error) {
 	if !s.caches(ctx, name) {
 		return s.Store.Open(ctx, name)
 	}
-	// Some stores list other ETags than their responses have. A kept block shows that this one doesn't. A checkpoint
-	// is opened by its tail, and here only to see whether it has changed.
+	// Some stores list other ETags than their responses have, so the listed entry counts only if it has a kept block.
+	// Readers open a checkpoint by its tail. They call Open only to see whether it has changed.
 	e, isListed := listed(ctx, name)
 	if isListed && !isCheckpoint(name) {
 		if _, ok := s.kept(e, span{0, min(1, e.Size)}); ok {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -27,11 +28,11 @@ type inMemory struct {
 func (u *inMemory) Write(p []byte) (int, error) { return u.buffer.Write(p) }
 
 // Commit implements [logstore.Upload].
-func (u *inMemory) Commit() error { return u.store.Put(u.ctx, u.name, u.buffer.Bytes()) }
+func (u *inMemory) Commit() error { return u.store.Put(hedge.Frozen(u.ctx), u.name, u.buffer.Bytes()) }
 
 // CommitIfAbsent implements [logstore.AbsentUpload].
 func (u *inMemory) CommitIfAbsent() error {
-	return u.store.PutIfAbsent(u.ctx, u.name, u.buffer.Bytes())
+	return u.store.PutIfAbsent(hedge.Frozen(u.ctx), u.name, u.buffer.Bytes())
 }
 
 // Discard implements [logstore.Upload].

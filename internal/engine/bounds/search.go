@@ -48,7 +48,7 @@ func Search(ctx context.Context, p *vectorized.Program, columns []*Chunked, n in
 	return append(hits, later...), err
 }
 
-// scanChunks is like Search, but tests every file from one on, with which a chunk begins.
+// scanChunks is like Search, but tests every file from first on. A chunk must begin there.
 func scanChunks(ctx context.Context, p *vectorized.Program, columns []*Chunked, first, n int) (all []Hit, _ error) {
 	for first < n {
 		length := n // a program may need no column

@@ -27,7 +27,8 @@ type tree struct {
 	bytes int64
 	order []int32 // the files
 	// Hull i of levels[0] covers the i-th group of fanOut files in order. Each further level covers the level before it
-	// in the same way. The last one has at most topHulls hulls. There is no level if the hulls exceed Arrow's offsets.
+	// in the same way. The last one has at most topHulls hulls.
+	// There is no level if the hulls exceed Arrow's offsets.
 	levels []*Column
 }
 
@@ -75,7 +76,7 @@ func (c *Chunked) WithoutTree() *Chunked {
 	return &plain
 }
 
-// WithTree returns a column that needs a tree, with one. That takes about as long as a few hundred scans. It fails only
+// WithTree returns a column that needs a tree, with one. That takes about as long as a hundred or two scans. It fails only
 // if ctx ends, or a worker panics.
 func (c *Chunked) WithTree(ctx context.Context, room int64, workers int) (*Chunked, error) {
 	covered, bytes := c.fitting(room)

@@ -14,7 +14,7 @@ import (
 // damaged response like any other. data is the file as the reader has opened it in s. err may be nil.
 //
 // A changed byte can cause any error, such as a missing column or a failed cast. So only the errors of the context and
-// of requests are exempt. A needless doubt costs a download.
+// of requests are exempt. A needless doubt costs a download, so only proven damage drops a large file again.
 func Doubt(ctx context.Context, s logstore.Store, data io.ReaderAt, err error) {
 	opened, ok := data.(logstore.File)
 	if err == nil || ctx.Err() != nil || !ok {
@@ -27,8 +27,10 @@ func Doubt(ctx context.Context, s logstore.Store, data io.ReaderAt, err error) {
 	switch f, ok := data.(*file); {
 	case ok && f.failed.Load() && !errors.Is(err, leaf.ErrCorrupt):
 		return // a store that is overloaded must not empty the cache
+	case ok && !errors.Is(err, leaf.ErrCorrupt) && f.cache.get(f.name, doubtedKey) != nil:
+		return // nor must a caller that repeats a bad query
 	case ok:
-		f.cache.drop(f.name, e)
+		f.drop()
 	case Of(s) != nil:
 		Of(s).drop(Of(s).NameFor(ctx, e.Name), e)
 	}
@@ -42,15 +44,20 @@ func (c *Cache) drop(name string, e logstore.Entry) {
 	c.Forget(name)
 }
 
-// wrongIndexKey marks a file that was dropped because of its page index.
-var wrongIndexKey = key{class: directories, variant: "wrong index"}
+// doubtedKey marks a file that has been dropped.
+var doubtedKey = key{class: directories, variant: "doubted"}
+
+// drop forgets the file, and marks it.
+func (f *file) drop() {
+	f.cache.drop(f.name, f.Entry())
+	f.cache.put(f.name, doubtedKey, true, 0)
+}
 
 // DoubtIndex is like [Doubt] for a reader that goes on without the page index. It drops the file only once, because the
 // indexes of some writers are wrong in the store, too.
 func (f *file) DoubtIndex() {
-	if f.cache.get(f.name, wrongIndexKey) == nil {
-		f.cache.drop(f.name, f.Entry())
-		f.cache.put(f.name, wrongIndexKey, true, 0)
+	if f.cache.get(f.name, doubtedKey) == nil {
+		f.drop()
 	}
 }
 

@@ -17,8 +17,9 @@
 // selections read them in passes. A column of the checkpoint that doesn't fit is read in passes, too. Package backlog
 // tries to prevent an overflow.
 //
-// A goroutine in the background builds a search tree for each column that is used again. Once many files have changed,
-// it also builds the next generation from a newer checkpoint. Callers use the old generation meanwhile.
+// Each column that is used again gets a search tree in the background. Only a crowd of selections waits for it
+// (trees.go). Once many files have changed, the next generation is built from a newer checkpoint, whose pages a busy
+// index first brings to the disk cache (downloads.go). Callers use the old generation meanwhile.
 //
 // Invariants:
 //

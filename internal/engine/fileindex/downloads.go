@@ -60,9 +60,9 @@ func (x *Index) prefetch(ctx context.Context, old, g *generation, layouts []*col
 }
 
 const (
-	// wastefulDownloads is how many times its size selections may download of a checkpoint before the warning. With a
-	// cache that has room, they stay well below that, even if their first requests overlap.
-	wastefulDownloads = 3
+	// wastefulDownloads is how many times its size selections may download of a checkpoint before the warning, apart
+	// from loading columns. With a cache that has room, they stay below that, even if their first requests overlap.
+	wastefulDownloads = 2
 	// cacheFactor is the room that a cache needs, in checkpoints: the one in use, the next one, and room for evictions.
 	cacheFactor = 2.5
 )
@@ -73,7 +73,7 @@ func (x *Index) warnOfDownloads(g *generation) {
 		return
 	}
 	size, downloaded := downloadOps.Traffic(g.stored.checkpoint)
-	if downloaded <= wastefulDownloads*size || x.warned.Swap(true) {
+	if downloaded <= (wastefulDownloads+g.stored.loads.Load())*size || x.warned.Swap(true) {
 		return
 	}
 	mib := func(bytes int64) int64 { return (bytes + 1<<20 - 1) >> 20 }
@@ -81,8 +81,8 @@ func (x *Index) warnOfDownloads(g *generation) {
 	remedy := fmt.Sprintf("Give the log a disk cache of %d MiB: set Options.CacheDir and MaxDiskBytes of a table, or "+
 		"wrap the store in diskcache.New", needed)
 	if limit := x.cacheBytes(); limit > 0 {
-		remedy = fmt.Sprintf("The disk cache has a limit of %d MiB, and needs %d MiB for this log, beside what else it "+
-			"holds: raise MaxDiskBytes of a table or diskcache.Options.Bytes, and check that the volume has room",
+		remedy = fmt.Sprintf("The disk cache has a limit of %d MiB, and needs %d MiB for this log alone: "+
+			"raise MaxDiskBytes of a table or diskcache.Options.Bytes, and check that the volume has room",
 			mib(limit), needed)
 	}
 	x.o.Warn(fmt.Sprintf("selections keep downloading the checkpoint: %d MiB so far, although it has only %d MiB. %s",

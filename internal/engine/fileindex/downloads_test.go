@@ -194,7 +194,7 @@ func TestRepeatedDownloadsGetOneWarning(t *testing.T) {
 // The first selections after a start, a new column or an eviction wait for one tree, and don't each test all files.
 func TestACrowdSharesATree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const callers = 20 * crowd
+		const callers = 10 * crowd
 		o := newRemoteOwner(t, keyedHistory(t), 0)
 		program := o.h.programFor()
 		for _, event := range []struct {

@@ -40,7 +40,7 @@ type Index struct {
 
 	handle    *budget.Handle // has all but [usage.adds]; may be nil
 	addHandle *budget.Handle // may be nil
-	others    sync.WaitGroup // release generations and build trees, beside the upkeep
+	others    sync.WaitGroup // the goroutines that release evicted generations, or build trees
 
 	life context.Context // ends with Close
 	end  context.CancelFunc

@@ -29,6 +29,7 @@ type stored struct {
 
 	failedReads atomic.Int64 // since the last one that succeeded
 	searching   atomic.Int64 // selections that wait for columns, or search them
+	loads       atomic.Int64 // passes that have decoded columns. With statistics as text, each reads most bytes
 	touched     touched
 
 	// Selections that wait together fetch their adds together, so that a page is read and decoded once for all of
@@ -67,6 +68,7 @@ func newStored(opened context.Context, c *checkpoint.Checkpoint, stats colstats.
 func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
 	return func(yield func(*colstats.Batch, error) bool) {
 		began := time.Now()
+		s.loads.Add(1)
 		var all sources
 		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
 			if err != nil { // the batches before a broken file don't count as a success

@@ -13,9 +13,9 @@ import (
 const (
 	// treeUses is how often a column is used before it gets a tree. A program that scans a table once needs none.
 	treeUses = 2
-	// crowd is the number of selections from which they wait for trees, if all are about to search the checkpoint.
-	// Their scans would take longer than that, and would leave the builder no processor.
-	crowd = 32
+	// If crowd selections are about to search the checkpoint, they wait for trees. Their scans would take as long as
+	// the builder does, and would leave it no processor.
+	crowd = 128
 	// maxTreeWorkers bounds the temporary memory for a tree. Each worker sorts a chunk.
 	maxTreeWorkers = 4
 )

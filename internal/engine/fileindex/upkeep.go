@@ -47,7 +47,7 @@ func (x *Index) startUpkeep(g *generation) {
 	}()
 }
 
-// Wait returns when the current work in the background has ended.
+// Wait returns when the current upkeep has ended.
 func (x *Index) Wait() {
 	x.mu.Lock()
 	done := x.upkeep

@@ -37,6 +37,9 @@ warning, or an error with --validate.`,
   deltaskip snapshot ./events --version 3 --format json`,
 		Args: base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if validate {
+				a.WithoutCache()
+			}
 			t, err := a.openTable(cmd.Context(), args[0], at)
 			if err != nil {
 				return err
