@@ -2,8 +2,10 @@ package maintenance_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,6 +60,35 @@ func TestSchedule(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNoRequestOutlivesACanceledCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := newTable(t, nil)
+		for range 10 {
+			table.commit()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var running atomic.Int64
+		store := storetest.Faulty(table.store, func(c storetest.Call) storetest.Fault {
+			if c.Name != deltalog.CommitName(5) {
+				return nil
+			}
+			return func(_ context.Context, do func() error) error {
+				running.Add(1)
+				defer running.Add(-1)
+				cancel()
+				time.Sleep(100 * time.Millisecond)
+				return do()
+			}
+		})
+		var schedule maintenance.Schedule
+		_, err := schedule.After(ctx, deltalog.Open(store, deltalog.Options{}), &action.Metadata{}, 10)
+		if !errors.Is(err, context.Canceled) || running.Load() > 0 {
+			t.Errorf("%d requests still run: %v", running.Load(), err)
+		}
+	})
 }
 
 func TestEveryScheduledCheckpointGetsAChecksumFile(t *testing.T) {

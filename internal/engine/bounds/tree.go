@@ -21,8 +21,8 @@ const (
 	minTreeFiles = 4096
 )
 
-// A tree has hulls over the files of a column, in the order of their lower bounds. If memory is short, it covers only the
-// first chunks, and each search scans the others.
+// A tree has hulls over the files of a column, in the order of their lower bounds. If memory is short, it covers only
+// the first chunks, and each search scans the others.
 type tree struct {
 	bytes int64
 	order []int32 // the files
@@ -76,8 +76,8 @@ func (c *Chunked) WithoutTree() *Chunked {
 	return &plain
 }
 
-// WithTree returns a column that needs a tree, with one. That takes about as long as a hundred or two scans. It fails only
-// if ctx ends, or a worker panics.
+// WithTree returns a column that needs a tree, with one. That takes about as long as a hundred or two scans. It fails
+// only if ctx ends, or a worker panics.
 func (c *Chunked) WithTree(ctx context.Context, room int64, workers int) (*Chunked, error) {
 	covered, bytes := c.fitting(room)
 	order, err := covered.byLowerBound(ctx, workers)

@@ -3,8 +3,10 @@ package fileindex
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/caching"
@@ -46,6 +48,19 @@ func (t *touched) coversMost(files int64) bool {
 
 // cacheBytes returns the limit of the log's disk cache, or 0 if it has none.
 func (x *Index) cacheBytes() int64 { return caching.Limit(logOps.State(x.log).Cached(x.log.Guarded())) }
+
+// fetchGroup selections with a cold cache keep a line of 1 Gbit/s busy for about a second.
+const fetchGroup = 512
+
+// mostFetching returns how many selections may fetch adds of a checkpoint together. They share pages, but all wait for
+// the last page, and only then begin to commit. If the disk keeps the pages, they share them anyway. Then smaller
+// groups let the first ones commit while the others download.
+func (x *Index) mostFetching(c *checkpoint.Checkpoint) int64 {
+	if size, _ := downloadOps.Traffic(c); size > x.cacheBytes() {
+		return math.MaxInt64
+	}
+	return fetchGroup
+}
 
 // prefetch downloads what selections need of a successor's checkpoint to the disk cache, if they have read most of the
 // old one. Otherwise they would all wait for it after the switch. It gives way to a caller that needs a new generation,

@@ -220,3 +220,28 @@ func TestACrowdSharesATree(t *testing.T) {
 		}
 	})
 }
+
+func TestACrowdFetchesInGroupsOnlyIfTheDiskHasRoom(t *testing.T) {
+	for cacheBytes, inGroups := range map[int64]bool{0: false, 1 << 20: false, 1 << 30: true} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newRemoteOwner(t, keyedHistory(t), cacheBytes)
+			o.selectRandom(treeUses)
+			program := o.h.programFor()
+			var all sync.WaitGroup
+			for key := range 2 * fetchGroup {
+				p := program(key)
+				all.Go(func() { o.selectKey(key, p) })
+			}
+			synctest.Wait()
+			fetching := o.generation().stored.fetching
+			hasRoom := fetching.TryAcquire(1)
+			if hasRoom {
+				fetching.Release(1)
+			}
+			if hasRoom == inGroups {
+				t.Errorf("a cache of %d bytes: another selection may fetch: %t", cacheBytes, hasRoom)
+			}
+			all.Wait()
+		})
+	}
+}

@@ -81,7 +81,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, detach func() bool) *genera
 	g.overflow = newPasses(x.life, g.readOverflow)
 	g.selectedAt.Store(parts.Version)
 	if parts.Checkpoint != nil {
-		g.stored = newStored(x.life, parts.Checkpoint, x.o.Stats, g.limit)
+		g.stored = x.newStored(parts.Checkpoint, g.limit)
 	}
 	return g
 }

@@ -109,10 +109,22 @@ func (g *generation) searchStored(ctx context.Context, s *selection) ([]bounds.H
 	g.stored.searching.Add(1)
 	defer g.stored.searching.Add(-1)
 	columns, err := g.stored.columnsFor(ctx, s.program.Layout(), g.roomForColumns)
-	if err == nil && g.stored.searching.Load() >= crowd {
-		err = g.awaitTrees(ctx, columns.columns...)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(columns.columns, g.needsTree) {
+		return columns.search(ctx, s)
+	}
+	// Scans take turns, so that only the first few have begun when a crowd forms behind them.
+	if err := g.stored.scanning.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	if g.stored.searching.Load() < crowd {
+		defer g.stored.scanning.Release(1)
+		return columns.search(ctx, s)
+	}
+	g.stored.scanning.Release(1)
+	if err := g.awaitTrees(ctx, columns.columns...); err != nil {
 		return nil, err
 	}
 	return columns.search(ctx, s)

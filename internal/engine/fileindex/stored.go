@@ -5,9 +5,12 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -31,10 +34,12 @@ type stored struct {
 	searching   atomic.Int64 // selections that wait for columns, or search them
 	loads       atomic.Int64 // passes that have decoded columns. With statistics as text, each reads most bytes
 	touched     touched
+	scanning    *semaphore.Weighted // limits the selections that search a column before it has its tree
 
 	// Selections that wait together fetch their adds together, so that a page is read and decoded once for all of
 	// them. Those that need many adds keep to themselves, because they would delay the others.
 	fewAdds, manyAdds gather.Reads[[]int, map[int]storedAdd]
+	fetching          *semaphore.Weighted // limits how many selections do that: see [Index.mostFetching]
 }
 
 // sources say where the whole adds are.
@@ -50,17 +55,19 @@ type source struct {
 	adds       colstats.AddSource
 }
 
-func newStored(opened context.Context, c *checkpoint.Checkpoint, stats colstats.Options, limit int64) *stored {
-	s := &stored{checkpoint: c, stats: stats}
-	s.streams = newPasses(opened, s.stream)
+func (x *Index) newStored(c *checkpoint.Checkpoint, limit int64) *stored {
+	s := &stored{checkpoint: c, stats: x.o.Stats}
+	s.streams = newPasses(x.life, s.stream)
 	s.stats.Lines = true
 	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
 	s.touched.init(s.facts.mostFiles)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch
-	s.fewAdds.Opened = opened
+	s.fewAdds.Opened = x.life
 	s.manyAdds.Read = s.fetch
-	s.manyAdds.Opened = opened
+	s.manyAdds.Opened = x.life
+	s.scanning = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
+	s.fetching = semaphore.NewWeighted(x.mostFetching(c))
 	return s
 }
 
@@ -125,6 +132,10 @@ func (s *stored) adds(ctx context.Context, hits []bounds.Hit) ([]survivor, error
 	if len(missing) > neighbors {
 		fetches = &s.manyAdds
 	}
+	if err := s.fetching.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.fetching.Release(1)
 	read, err := fetches.Do(ctx, s.withNeighbors(missing))
 	if err != nil {
 		return nil, err

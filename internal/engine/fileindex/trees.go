@@ -23,6 +23,12 @@ const (
 // roomForTrees returns the bytes that more trees may take. They displace whole adds.
 func (g *generation) roomForTrees() int64 { return g.spare() - g.slack() }
 
+// needsTree reports whether a column lacks a tree for which there is room.
+func (g *generation) needsTree(c *column) bool {
+	facts := c.facts.Load()
+	return facts.TreeBytes() == 0 && facts.NeedsTree(g.roomForTrees()) // adding up the room takes locks
+}
+
 // nextTree returns a column that needs a tree, among those with at least the given uses, or nil.
 func (g *generation) nextTree(uses int64) *column {
 	room := g.roomForTrees()
@@ -46,7 +52,7 @@ func (g *generation) buildTrees(ctx context.Context, uses int64) {
 // awaitTrees returns once some columns have the trees for which there is room.
 func (g *generation) awaitTrees(ctx context.Context, columns ...*column) error {
 	for _, c := range columns {
-		if !c.facts.Load().NeedsTree(g.roomForTrees()) {
+		if !g.needsTree(c) {
 			continue
 		}
 		select {
