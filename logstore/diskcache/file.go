@@ -189,7 +189,7 @@ func (f *file) fetch(ctx context.Context, p []byte, offset int64, read readFunc)
 	if err != nil {
 		return err
 	}
-	missing = missing.widened(fetchBytes, f.entry.Size)
+	missing = missing.widened(f.store.fetchUnit(f.entry.Name), f.entry.Size)
 	buffer := bytepool.Get(missing.to - missing.from)
 	defer bytepool.Put(buffer)
 	blocks := *buffer

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // readPage reads 64 KiB of a file, and waits for the shrink that this may start.
@@ -118,6 +119,22 @@ func TestTheFirstSavesInANewFolderAreAllKept(t *testing.T) {
 		check(t, s.Close())
 		if kept := len(segmentsIn(dir)); kept != files {
 			t.Fatalf("%d of %d files are kept", kept, files)
+		}
+	}
+}
+
+func TestOnlyABusyTableDownloadsTheNeighborsOfItsLogPages(t *testing.T) {
+	b := &bucket.Bucket{}
+	s := must(New(b.Connect(bucket.Line{}), t.TempDir(), Options{DataFiles: true}))
+	defer s.Close()
+	check(t, s.Store.Put(t.Context(), checkpointName, make([]byte, (fewFetches+1)*fetchBytes)))
+	f := must(s.Open(t.Context(), checkpointName))
+	defer f.Close()
+	for page := range int64(fewFetches + 1) {
+		before := downloaded(b)
+		must(f.(logstore.ContextReaderAt).ReadAtContext(t.Context(), make([]byte, 100), page*fetchBytes))
+		if n := downloaded(b) - before; (n == fetchBytes) != (page == fewFetches) {
+			t.Fatalf("page %d downloads %d bytes", page, n)
 		}
 	}
 }

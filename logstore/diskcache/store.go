@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
@@ -22,7 +23,7 @@ type Options struct {
 	Table string
 	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. A committer needs 2.5 times
 	// the size of its checkpoint. Each file in the folder counts as 128 KiB or more. What was not used for the longest
-	// time is deleted first, and small files an hour earlier.
+	// time is deleted first. Small files count as an hour older.
 	Bytes int64
 	// DataFiles also keeps what is read of data files, except by Get. The log then yields to the pages that are in use.
 	DataFiles bool
@@ -38,6 +39,8 @@ type Store struct {
 	folder *folder
 	table  string
 	data   bool // Options.DataFiles
+
+	logFetches atomic.Int64 // counted by fetchUnit
 }
 
 type handle = caching.Handle
@@ -100,6 +103,18 @@ func (s *Store) Delete(ctx context.Context, name string) error { return s.Store.
 // caches reports whether a read of a file goes through the folder.
 func (s *Store) caches(ctx context.Context, name string) bool {
 	return (neverChanges(name) || s.isData(name)) && !caching.Bypassed(ctx)
+}
+
+// fewFetches is more than the requests for parts of the log that one call makes.
+const fewFetches = 256
+
+// fetchUnit returns the unit of the next request for a file. A cache of data files also serves processes that make a
+// single call. They would download a third more of the log for neighbors that they never use.
+func (s *Store) fetchUnit(name string) int64 {
+	if s.data && !s.isData(name) && s.logFetches.Add(1) <= fewFetches {
+		return blockBytes
+	}
+	return fetchBytes
 }
 
 // listed returns the entry that the caller has for a file, if that identifies it.
