@@ -89,8 +89,8 @@ type parquetFile struct {
 	r      logstore.File
 	remote *ahead.Partial // r with some ranges in memory, if reading it costs round trips; else nil
 
-	forget     func()      // drops the file from a disk cache
-	wrongIndex atomic.Bool // a page has differed from the page index
+	forget     func()       // drops the file from a disk cache
+	wrongIndex *atomic.Bool // a page has differed from the page index. Copies of the file share it
 
 	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
 }
@@ -245,7 +245,7 @@ func (c *Checkpoint) newParquetFile(
 	name string, r logstore.File, end []byte, like *leaf.File,
 ) (_ *parquetFile, err error) {
 	defer recovered(name, &err)
-	p := &parquetFile{name: name, r: r}
+	p := &parquetFile{name: name, r: r, wrongIndex: new(atomic.Bool)}
 	p.forget = func() { caching.Forget(c.store, r.Entry()) }
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
