@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.26.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20270103144209-29c2d359cd5b
+	github.com/deltaskip/deltaskip v0.0.0-20270104060303-bc64cdfae17d
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
