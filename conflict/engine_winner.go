@@ -124,8 +124,8 @@ func (r Result) Commit() []byte {
 	return encodeActions(r.Actions)
 }
 
-func encodeActions(actions []action.Action) []byte {
-	data := make([]byte, 0, expectedBytes(actions))
+func encodeActions(actions []action.Action) (data []byte) {
+	data = slices.Grow(data, expectedBytes(actions))
 	for _, a := range actions {
 		data = append(action.Append(data, a), '\n')
 	}
