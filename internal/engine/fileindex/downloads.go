@@ -22,19 +22,17 @@ const pageFiles = 256
 type touched struct {
 	mu    sync.Mutex
 	pages []uint64
-	count int
 }
 
 func (t *touched) init(mostFiles int) { t.pages = bitset.New(mostFiles/pageFiles + 1) }
 
-// note counts the pages of the files at some positions.
+// note marks the pages of the files at some positions.
 func (t *touched) note(files []int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, file := range files {
-		if page := file / pageFiles; page < 64*len(t.pages) && !bitset.Has(t.pages, page) {
+		if page := file / pageFiles; page < 64*len(t.pages) {
 			bitset.Set(t.pages, page)
-			t.count++
 		}
 	}
 }
@@ -43,7 +41,7 @@ func (t *touched) note(files []int) {
 func (t *touched) coversMost(files int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return 2*int64(t.count)*pageFiles > files
+	return 2*int64(bitset.Count(t.pages))*pageFiles > files
 }
 
 // cacheBytes returns the limit of the log's disk cache, or 0 if it has none.

@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"slices"
 
@@ -26,7 +27,7 @@ func (g *generation) roomForTrees() int64 { return g.spare() - g.slack() }
 // needsTree reports whether a column lacks a tree for which there is room.
 func (g *generation) needsTree(c *column) bool {
 	facts := c.facts.Load()
-	return facts.TreeBytes() == 0 && facts.NeedsTree(g.roomForTrees()) // adding up the room takes locks
+	return facts.NeedsTree(math.MaxInt64) && facts.NeedsTree(g.roomForTrees()) // adding up the room takes locks
 }
 
 // nextTree returns a column that needs a tree, among those with at least the given uses, or nil.
