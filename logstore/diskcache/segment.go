@@ -91,6 +91,15 @@ func (s *segment) close() {
 	*s = segment{shortFirst: s.shortFirst}
 }
 
+// read returns a part of a distant file of some size, and reports whether the folder has all of that part.
+func (f *folder) read(key string, size int64, part span) ([]byte, bool) {
+	var open segment
+	defer open.close()
+	data := make([]byte, part.to-part.from)
+	missing := f.load(&open, key, size, data, part.from)
+	return data, missing.isEmpty()
+}
+
 // load fills p with the bytes at an offset of a distant file of some size. It returns the blocks from the first missing
 // one to the last, and leaves their part of p undefined. open is the reader's segment.
 func (f *folder) load(open *segment, key string, size int64, p []byte, offset int64) (missing span) {

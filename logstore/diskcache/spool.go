@@ -72,11 +72,8 @@ func (s *spool) keep() {
 		s.discard()
 		return
 	}
-	var open segment
-	defer open.close()
-	written := make([]byte, len(tail))
-	missing := s.store.folder.load(&open, s.key, size, written, size-int64(len(tail)))
-	if !missing.isEmpty() || !bytes.Equal(written, tail) {
+	written, ok := s.store.folder.read(s.key, size, lastBytes(e, comparedBytes))
+	if !ok || !bytes.Equal(written, tail) {
 		s.discard()
 		return
 	}

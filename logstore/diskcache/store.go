@@ -145,11 +145,7 @@ func (s *Store) kept(e logstore.Entry, part span) ([]byte, bool) {
 	if part.isEmpty() {
 		return nil, false
 	}
-	var open segment
-	defer open.close()
-	data := make([]byte, part.to-part.from)
-	missing := s.folder.load(&open, s.key(e), e.Size, data, part.from)
-	return data, missing.isEmpty()
+	return s.folder.read(s.key(e), e.Size, part)
 }
 
 // Open implements [logstore.Store].
