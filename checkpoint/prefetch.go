@@ -100,8 +100,8 @@ func (p *parquetFile) boundLeaves(layouts []*colstats.Layout) (leaves []*leaf.No
 	return leaves
 }
 
-// appendUncached cuts ranges of the file into requests, and appends those that the cache lacks. The first and the
-// last byte stand for each request.
+// appendUncached cuts ranges of the file into requests, and appends those that the cache lacks. To find out, it reads
+// only the first and the last byte of each.
 func (p *parquetFile) appendUncached(missing []fileRange, ranges []ahead.Range) []fileRange {
 	isCached := func(offset int64) bool { return ahead.ReadNear(p.r, make([]byte, 1), offset) }
 	for _, whole := range ranges {
