@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -58,6 +59,23 @@ func TestAWrittenCheckpointLeavesTheCacheWhateverTheListedETag(t *testing.T) {
 		}
 		if downloads() == 0 {
 			w.Error("the checkpoint is still in the cache")
+		}
+	})
+}
+
+// A deletion relies on what the store has, however warm the cache is.
+func TestACleanupReadsTheCheckpointFromTheStore(t *testing.T) {
+	inWorld(t, classic, sameTags, func(w *world) {
+		for range 2 {
+			w.store.parquetBytes = 0
+			succeed(w.briefly(func(log *deltalog.Log) error {
+				o := maintenance.LogOptions{DryRun: true, Now: time.Now().AddDate(100, 0, 0)}
+				_, err := maintenance.CleanLog(w.ctx, log, o)
+				return err
+			}))
+			if w.store.parquetBytes == 0 {
+				w.Error("the checkpoint wasn't downloaded")
+			}
 		}
 	})
 }

@@ -328,6 +328,31 @@ func TestChunksCostASearchNothing(t *testing.T) {
 	}
 }
 
+// A tree that excludes all of its files says nothing about the others.
+func TestSearchFindsAFileThatTheTreeLacks(t *testing.T) {
+	const n = 24 * batchLength
+	r := rand.New(rand.NewPCG(1, 4))
+	table := kind{name: "long"}.table(t)
+	adds := make([]colstats.File, n)
+	for i := range adds {
+		const stats = `{"numRecords":1,"minValues":{"a":%d},"maxValues":{"a":%[1]d},"nullCount":{"a":0}}`
+		adds[i].Stats = fmt.Sprintf(stats, i)
+	}
+	f := filesOf(t, r, table, adds, colstats.FullTrust, 1)
+	f.shrinkTrees(t, r)
+	const reference = true
+	if tests := f.compare(t, table, fmt.Sprint("a = ", n-1), reference); tests >= n {
+		t.Errorf("%d tests: the search has used no tree", tests)
+	}
+}
+
+func TestJoinedZerosAreExactOnlyIfAllAre(t *testing.T) {
+	exact, inexact := &Column{n: 1, exactZero: true}, &Column{n: 1}
+	if !concat([]*Column{exact, exact}).exactZero || concat([]*Column{exact, inexact, exact}).exactZero {
+		t.Error("the joined column differs from its parts")
+	}
+}
+
 func TestCanceledTreeIsNoTree(t *testing.T) {
 	k := kind{"long", func(v int) string { return fmt.Sprint(v) }}
 	ctx, cancel := context.WithCancel(t.Context())
