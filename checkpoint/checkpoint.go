@@ -244,9 +244,9 @@ func (c *Checkpoint) openFiles(ctx context.Context, store logstore.Store, names 
 func (c *Checkpoint) newParquetFile(
 	name string, r logstore.File, end []byte, like *leaf.File,
 ) (_ *parquetFile, err error) {
-	defer recovered(name, &err)
 	p := &parquetFile{name: name, r: r, wrongIndex: new(atomic.Bool)}
 	p.forget = func() { caching.Forget(c.store, r.Entry()) }
+	defer p.recovered(&err)
 	var reader io.ReaderAt = r
 	if !logstore.Near(r) {
 		p.remote = ahead.NewPartial(r)

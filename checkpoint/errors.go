@@ -57,6 +57,17 @@ func corrupt(format string, args ...any) error {
 // in a worker's goroutine.
 func recovered(file string, err *error) {
 	if p := recover(); p != nil {
-		*err = &Error{File: file, RowGroup: -1, Err: corrupt("reading it panicked: %v\n\n%s", p, debug.Stack())}
+		*err = panicked(file, p)
 	}
+}
+
+// recovered is like the function of that name, but also drops the file from a disk cache.
+func (p *parquetFile) recovered(err *error) {
+	if value := recover(); value != nil {
+		*err = p.noted(panicked(p.name, value))
+	}
+}
+
+func panicked(file string, value any) *Error {
+	return &Error{File: file, RowGroup: -1, Err: corrupt("reading it panicked: %v\n\n%s", value, debug.Stack())}
 }

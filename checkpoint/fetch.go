@@ -191,7 +191,7 @@ func startTasks(ctx context.Context, f *fetcher, groups []*fetchTask) iter.Seq2[
 // start drops the adds for which the task has no room, and requests the pages of the others. rows has the row of each
 // add in t.adds.
 func (t *fetchTask) start(ctx context.Context, f *fetcher, rows []int64) (err error) {
-	defer recovered(t.file.name, &err)
+	defer t.file.recovered(&err)
 	set, err := f.planRows(ctx, t.rowGroup, t.plan.chunks, rows, t.picks)
 	if err != nil {
 		return err
@@ -220,7 +220,7 @@ func (t *fetchTask) rows() []int64 {
 // read sets the results of the task's adds.
 func (t *fetchTask) read(ctx context.Context, as addReader) (err error) {
 	defer t.pages.release()
-	defer recovered(t.file.name, &err)
+	defer t.file.recovered(&err)
 	r := newSeeker(t.plan)
 	defer r.close()
 	file := t.file.with(beginCall(ctx), t.pages.held)

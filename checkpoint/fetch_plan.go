@@ -117,7 +117,7 @@ func (g rowGroup) plan(ctx context.Context, mode fetchMode) (plan *fetchPlan, er
 	if plan = k.c.plans.get(k); plan != nil {
 		return plan, nil
 	}
-	defer recovered(k.file.name, &err)
+	defer k.file.recovered(&err)
 	if plan, err = k.newPlan(ctx); err != nil {
 		return nil, k.file.fail(k.group, nil, err)
 	}

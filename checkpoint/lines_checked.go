@@ -51,7 +51,7 @@ func (c *Checkpoint) checkedLines(ctx context.Context, kinds []string) iter.Seq2
 
 // checkColumns decodes all columns except for add.stats, which is the largest one and is part of the lines.
 func (p *parquetFile) checkColumns(ctx context.Context, o Options) (err error) {
-	defer recovered(p.name, &err)
+	defer p.recovered(&err)
 	buffered := *p
 	if p.remote != nil {
 		buffered.File = p.Through(&blockReader{ctx: ctx, file: p.remote, size: p.r.Size()})

@@ -56,7 +56,7 @@ func (c *Checkpoint) prefetch(ctx context.Context, layouts []*colstats.Layout, r
 
 // selectable returns the ranges of a file that selections may request.
 func (c *Checkpoint) selectable(p *parquetFile, layouts []*colstats.Layout) (_ []ahead.Range, err error) {
-	defer recovered(p.name, &err)
+	defer p.recovered(&err)
 	if p.remote == nil {
 		return nil, nil
 	}

@@ -20,7 +20,7 @@ type cutter struct {
 // footer's column chunks for one row group first, and then for more and more of them at once, so that the first answer
 // need not wait for the last row group.
 func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
-	defer recovered(p.name, &err)
+	defer p.recovered(&err)
 	f, err := p.plan(k.s)
 	if f == nil || err != nil {
 		return err == nil, err

@@ -98,7 +98,7 @@ func (e extent) piece(s *Scan) (_ *piece, err error) {
 	if e.file == nil {
 		return &piece{kind: linesPiece, scan: s, lines: e.lines}, nil
 	}
-	defer recovered(e.file.name, &err)
+	defer e.file.recovered(&err)
 	f, err := e.file.plan(s)
 	if err != nil {
 		return nil, err

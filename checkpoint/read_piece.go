@@ -80,7 +80,7 @@ func (c *Checkpoint) tryColumns(ctx context.Context, p *piece, late []int) (err 
 		strips: map[*leaf.Node]*strip{}, levels: map[*leaf.Node]*leaf.Column{},
 	}
 	defer r.close()
-	defer recovered(p.group.file.name, &err)
+	defer p.group.file.recovered(&err)
 	for r.row < p.to {
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -309,7 +309,7 @@ func (g *groupPlan) locate() error {
 
 // located returns the plan for a first step that ends before a row: see [rowGroup.locate].
 func (g *groupPlan) located(file *parquetFile, to int64) (_ *groupPlan, err error) {
-	defer recovered(file.name, &err)
+	defer file.recovered(&err)
 	nodes := g.columnReads()
 	if !slices.ContainsFunc(nodes, func(n *leaf.Node) bool { return hasUnknownPages(g.chunk(n)) }) {
 		return g, nil

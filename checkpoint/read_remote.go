@@ -76,7 +76,7 @@ func (p *piece) hasPaths() bool {
 func (p *piece) fetch(ctx context.Context, f *fetcher, plan planner) (rest *piece, err error) {
 	var set pageSet
 	if p.readsGroup() && p.group.file.remote != nil {
-		defer recovered(p.group.file.name, &err)
+		defer p.group.file.recovered(&err)
 		if set, err = plan(ctx, f, p); err != nil {
 			return nil, err
 		}
@@ -144,7 +144,7 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 	if p.pages.held == nil && p.kept == nil {
 		return nil
 	}
-	defer recovered(p.group.file.name, &err)
+	defer p.group.file.recovered(&err)
 	var wanted []ahead.Range
 	for _, step := range later {
 		rows, chunks, err := step.unread(ctx, p, everyAdd)

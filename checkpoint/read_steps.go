@@ -152,7 +152,7 @@ func mayBeWrongIndex(err error) bool {
 }
 
 func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode fetchMode) (err error) {
-	defer recovered(p.group.file.name, &err)
+	defer p.group.file.recovered(&err)
 	wanted, rows := p.wanted(step, everyAdd)
 	var r *seeker
 	if len(rows) > 0 {

@@ -210,7 +210,7 @@ func (w *writer) planGroup(ctx context.Context, g *actionGroup) (*reusedGroup, e
 // loadReused loads the row group of a block, and finds its obsolete rows, as far as that is still to do.
 func (w *writer) loadReused(ctx context.Context, b *block) (err error) {
 	g := b.reused
-	defer recovered(g.file.name, &err)
+	defer g.file.recovered(&err)
 	if b.loaded == nil {
 		err = w.reuse.loader.load(ctx, b, nil)
 	}

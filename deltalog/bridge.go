@@ -15,6 +15,7 @@ func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
 		BriefAdds:      (*Snapshot).briefAdds,
 		BriefRemoves:   (*Snapshot).briefRemoves,
+		Forget:         (*Snapshot).forget,
 		ValidateHead:   (*Snapshot).validateHead,
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,

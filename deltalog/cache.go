@@ -32,8 +32,25 @@ func (l *Log) damagedCheckpoint(set checkpointSet, err error) error {
 	return corrupt(set.names[0], 0, err)
 }
 
-// forget drops the files that a segment's state comes from, because one of them seems wrong. Sidecars have no part in
-// that state, and package checkpoint finds their damage.
+// forgetVersion drops the commit and the checksum file of a version, because what was read of them isn't in the store.
+func (l *Log) forgetVersion(ctx context.Context, version int64) {
+	if caching.Limit(l.cached()) == 0 {
+		return
+	}
+	if ls, err := l.listBetween(ctx, version, version); err == nil { // otherwise the next comparison drops them
+		l.forget(&segment{commits: ls.commits, checksums: ls.checksums})
+	}
+}
+
+// forget drops all files of a snapshot, because it contradicts a checksum file.
+func (s *Snapshot) forget() {
+	s.log.forget(s.segment)
+	if s.checkpoint != nil {
+		replayOps.Forget(s.checkpoint.Checkpoint)
+	}
+}
+
+// forget drops the files that a segment lists, because one of them seems wrong. It lists no sidecars.
 func (l *Log) forget(seg *segment) {
 	store := l.cached()
 	caching.Forget(store, seg.checkpoint.entries...)

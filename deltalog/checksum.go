@@ -151,12 +151,25 @@ func wrap(name string, members []byte) []byte {
 
 // Validate compares the snapshot with its version's checksum file. That requires counting all files: see
 // [Snapshot.Size]. It returns nil if there is no such file, and a [ChecksumError] for the first difference.
+//
+// With a disk cache, Validate counts twice: the snapshot's own files, and those that the store has for its version.
 func (s *Snapshot) Validate(ctx context.Context) error {
-	sum, err := s.checksum(caching.Bypass(ctx))
+	cached := caching.Serves(ctx, s.log.cached())
+	ctx = caching.Bypass(ctx)
+	sum, err := s.checksum(ctx)
 	if sum == nil || err != nil {
 		return err
 	}
-	return s.compare(ctx, sum, ChecksumError{Version: s.Version})
+	err = s.compare(ctx, sum, ChecksumError{Version: s.Version})
+	if err != nil || !cached {
+		return err
+	}
+	stored, err := s.log.Snapshot(ctx, SnapshotOptions{Version: &s.Version, LowMemory: true})
+	if err != nil {
+		return err
+	}
+	defer stored.Close() // only read: nothing is lost when closing fails
+	return stored.compare(ctx, sum, ChecksumError{Version: s.Version})
 }
 
 // validateHead is like Validate, for a head of the same version that was derived from single commits.
@@ -173,7 +186,7 @@ func (s *Snapshot) compare(ctx context.Context, sum *wholeChecksum, about Checks
 		if got == want {
 			return nil
 		}
-		s.log.forget(s.segment)
+		s.forget()
 		e := about
 		e.Field = field
 		e.Got = got

@@ -63,14 +63,14 @@ type Verification struct {
 //
 // Compare corrects nothing. If the Mismatch says CheckpointWrong, the snapshot may lack files, so don't do the work.
 //
+// Checksum files and replays come from the store. The snapshot itself may come from a disk cache, and Compare then says
+// nothing about the store's copy of its checkpoint. [Snapshot.Validate] reads that, too.
+//
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
 	ctx = caching.Bypass(ctx)
 	c := s.comparison(ctx)
 	v, err := c.run(ctx)
-	if v.Mismatch != nil || errors.Is(err, ErrMismatch) { // the snapshot itself may stem from a cache
-		s.log.forget(s.segment)
-	}
 	if err != nil || s.segment.checksum != nil {
 		return v, err
 	}
@@ -149,8 +149,14 @@ func (t checksumTest) passed() bool { return t.got.agrees(t.want) }
 // can't be added up.
 func (t checksumTest) failed() bool { return t.got.contradicts(t.want) }
 
-func (c *comparison) run(ctx context.Context) (Verification, error) {
-	v, err := c.attempt(ctx, !c.seg.checkpoint.lacksChecksum)
+// run compares. Its context must come from [caching.Bypass].
+func (c *comparison) run(ctx context.Context) (v Verification, err error) {
+	defer func() {
+		if c.snapshot != nil && (v.Mismatch != nil || errors.Is(err, ErrMismatch)) { // it may stem from a cache
+			c.snapshot.forget()
+		}
+	}()
+	v, err = c.attempt(ctx, !c.seg.checkpoint.lacksChecksum)
 	if !errors.Is(err, logstore.ErrNotFound) && !errors.Is(err, ErrMismatch) {
 		return v, err
 	}
@@ -276,6 +282,7 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 // verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
 // [Snapshot.Compare] does. read gets the snapshot of [Snapshot.withCorrection], and the mismatch or nil.
 func (s *Snapshot) verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
+	ctx = caching.Bypass(ctx)
 	return s.WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)
 		if err != nil {

@@ -115,7 +115,7 @@ func (l *Log) headInfo(
 		defer release()
 		defer f.Close()
 		if f.Size() == c.Entry.Size { // otherwise the commit was replaced during the listing
-			return l.readInfo(c, logstore.NewReader(f))
+			return l.readInfo(f.Entry(), logstore.NewReader(f))
 		}
 	}
 	return l.info(ctx, c)

@@ -61,6 +61,7 @@ func (l *Log) compareCommit(ctx context.Context, known *Head) (ledger.Verdict, e
 		verdict := ledger.Compare(before, now)
 		if verdict == ledger.Different { // the head may have come from a checksum file, and the next one must not
 			l.state.Ledger.Suspect(known.Version)
+			l.forgetVersion(ctx, known.Version)
 		}
 		if verdict != ledger.Unknown {
 			return verdict, nil

@@ -33,12 +33,12 @@ func (l *Log) infoAndEntry(ctx context.Context, c CommitFile) (*action.CommitInf
 		return nil, logstore.Entry{}, err
 	}
 	defer opened.close()
-	info, err := l.readInfo(c, opened.reader)
+	info, err := l.readInfo(c.Entry, opened.reader)
 	return info, opened.entry, err
 }
 
 // readInfo is like info, for a commit that is already open.
-func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
+func (l *Log) readInfo(commit logstore.Entry, r io.Reader) (*action.CommitInfo, error) {
 	var line colstats.Line
 	for text, err := range action.Texts(r, l.o.MaxActionBytes) {
 		// Some writers put the commitInfo last, or write none. Scanning a line is much faster than parsing it.
@@ -52,9 +52,9 @@ func (l *Log) readInfo(c CommitFile, r io.Reader) (*action.CommitInfo, error) {
 		switch {
 		case errors.Is(err, action.ErrEmpty):
 		case errors.Is(err, action.ErrCorrupt), errors.Is(err, action.ErrLimit):
-			return nil, damaged(l.cached(), c.Entry, text.Line, err)
+			return nil, damaged(l.cached(), commit, text.Line, err)
 		case err != nil:
-			return nil, errtext.Errorf("deltalog: %s: %w", c.Entry.Name, err)
+			return nil, errtext.Errorf("deltalog: %s: %w", commit.Name, err)
 		}
 		if info, ok := a.(*action.CommitInfo); ok {
 			return info, nil

@@ -159,7 +159,8 @@ func attemptCheckpoint(
 		done.warn("version %d has %d files, but the adds and removes of its commits leave %d. A remove names a file "+
 			"that the table lacks. If its path is damaged, deleted rows are back: restore that commit from a backup, "+
 			"and move the checkpoint of this version out of the log", s.Version, done.Files, w.Head.Size.Files)
-		return done, nil // a checksum file would confirm the count
+		snapshotOps.Forget(s) // the damage may be that of a response
+		return done, nil      // a checksum file would confirm the count
 	}
 	if o.NoChecksum && w.Mismatch == nil {
 		return done, nil

@@ -30,6 +30,9 @@ type fault struct {
 	after  int     // so many matching responses pass first
 	place  float64 // of the damage in the response, from 0 to 1
 	fails  bool    // the request fails instead
+
+	// If old is set, the first response with this text gets a new one of the same length instead, and so still parses.
+	old, new string
 }
 
 // An unsteadyStore is a store in memory whose responses and files get damaged.
@@ -127,6 +130,14 @@ func (s *unsteadyStore) respond(e logstore.Entry, p []byte, offset int64) error 
 	}
 	f := s.next
 	if f == nil || len(p) == 0 || !strings.HasSuffix(e.Name, f.suffix) {
+		return nil
+	}
+	if f.old != "" {
+		if at := bytes.Index(p, []byte(f.old)); at >= 0 {
+			copy(p[at:], f.new)
+			s.next = nil
+			s.damaged++
+		}
 		return nil
 	}
 	if f.after > 0 {

@@ -24,7 +24,8 @@ type spool struct {
 }
 
 func (s *Store) newSpool(ctx context.Context, name string) *spool {
-	return &spool{store: s, ctx: ctx, name: name, key: s.uploadPrefix(name) + strings.ToLower(rand.Text())}
+	key := s.uploadPrefix(name) + strings.ToLower(rand.Text())
+	return &spool{store: s, ctx: ctx, name: name, key: key, ended: s.near.Load()}
 }
 
 func (s *Store) uploadPrefix(name string) string { return s.prefix(name) + s.hash(name) + "." }
@@ -85,7 +86,7 @@ func (s *spool) keep() {
 func (s *spool) stored() (e logstore.Entry, tail []byte, ok bool) {
 	ctx, cancel := context.WithTimeout(s.ctx, compareTimeout)
 	defer cancel()
-	f, tail, err := logstore.OpenTail(ctx, s.store.Store, s.name, comparedBytes)
+	f, tail, err := s.store.openDistant(ctx, s.name, comparedBytes)
 	if err != nil {
 		return e, nil, false
 	}

@@ -192,3 +192,28 @@ func TestAnUploadHasTheOptionalMethodsOfTheOneBelow(t *testing.T) {
 		}
 	}
 }
+
+// A wholeStore reads each file whole when it is opened, as [logstore.FromKV] does.
+type wholeStore struct {
+	*storetest.Mem
+	opened int
+}
+
+func (s *wholeStore) Open(ctx context.Context, name string) (logstore.File, error) {
+	s.opened++
+	return s.Mem.Open(ctx, name)
+}
+
+func TestAStoreOfWholeFilesIsAskedForOnlyOneWrittenCheckpoint(t *testing.T) {
+	below := &wholeStore{Mem: &storetest.Mem{}}
+	dir := t.TempDir()
+	s := must(New(below, dir, Options{}))
+	defer s.Close()
+	for seed := range byte(3) {
+		check(t, s.Put(t.Context(), checkpointName, noise(seed)))
+		check(t, begun(t, s, noise(seed)).Commit())
+	}
+	if left := segmentsIn(dir); below.opened > 1 || len(left) > 0 {
+		t.Errorf("%d files are read back, and the folder has %v", below.opened, left)
+	}
+}

@@ -41,6 +41,9 @@ type Store struct {
 	data   bool // Options.DataFiles
 
 	logFetches atomic.Int64 // counted by fetchUnit
+	// near says whether the last file of the store below was [logstore.Near]. Readers of such files never use the
+	// folder, and opening one may download all of it. So uploads aren't kept then.
+	near atomic.Bool
 }
 
 type handle = caching.Handle
@@ -215,7 +218,7 @@ func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.Fi
 // downloadTail is OpenTail for a file whose tail the folder may lack.
 func (s *Store) downloadTail(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
 	// So that the block in which the last n bytes begin is complete.
-	f, tail, err := logstore.OpenTail(ctx, s.Store, name, n+blockBytes)
+	f, tail, err := s.openDistant(ctx, name, n+blockBytes)
 	if err != nil || logstore.Near(f) || !identifies(f.Entry()) {
 		return f, last(tail, n), err
 	}
@@ -230,6 +233,15 @@ func (s *Store) downloadTail(ctx context.Context, name string, n int64) (logstor
 		s.folder.save(cached.key, first, last(tail, e.Size-first))
 	}
 	return cached, last(tail, n), nil
+}
+
+// openDistant is OpenTail of the store below.
+func (s *Store) openDistant(ctx context.Context, name string, n int64) (logstore.File, []byte, error) {
+	f, tail, err := logstore.OpenTail(ctx, s.Store, name, n)
+	if err == nil {
+		s.near.Store(logstore.Near(f))
+	}
+	return f, tail, err
 }
 
 // lastBytes returns where the last n bytes of a file are, or all if there are fewer.

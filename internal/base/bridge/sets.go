@@ -75,6 +75,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 type Snapshots[Snapshot, Head, Mismatch any] struct {
 	BriefAdds      func(*Snapshot, context.Context) iter.Seq2[*action.Add, error]
 	BriefRemoves   func(*Snapshot, context.Context) iter.Seq2[*action.Remove, error]
+	Forget         func(*Snapshot)
 	ValidateHead   func(*Snapshot, context.Context, *Head) error
 	Verified       func(s *Snapshot, ctx context.Context, read func(*Snapshot, *Mismatch) error) error
 	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error

@@ -55,7 +55,7 @@ func (s *settings) flags() *pflag.FlagSet {
 	f.DurationVar(&s.Interval, "interval", kafka.DefaultInterval, "the time between commits")
 	f.Int64Var(&s.batchMiB, "batch-mib", 32, "commit earlier if a batch has this size")
 	f.Int64Var(&s.cacheMiB, "cache-mib", 256, "memory for the files and keys of all tables")
-	f.StringVar(&s.CacheDir, "cache-dir", "", "a local `DIR` for what upserts read from large, remote tables")
+	f.StringVar(&s.CacheDir, "cache-dir", "", "a local `DIR` for the logs of remote tables, and what upserts read")
 	f.Int64Var(&s.diskMiB, "disk-mib", 10<<10, "the size of that directory")
 	f.DurationVar(&s.SessionTimeout, "session-timeout", kafka.DefaultSessionTimeout,
 		"until others take over from a dead instance")
