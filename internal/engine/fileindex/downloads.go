@@ -98,6 +98,7 @@ func (x *Index) warnOfDownloads(g *generation) {
 			"raise MaxDiskBytes of a table or diskcache.Options.Bytes, and check that the volume has room",
 			mib(limit), needed)
 	}
-	x.o.Warn(fmt.Sprintf("selections keep downloading the checkpoint: %d MiB so far, although it has only %d MiB. %s",
+	// The count lacks the neighbors that a cache requests with each page.
+	x.o.Warn(fmt.Sprintf("selections keep downloading the checkpoint: %d MiB or more, although it has only %d MiB. %s",
 		mib(downloaded), mib(size), remedy))
 }

@@ -50,7 +50,7 @@ func (s *State) openDisk(tableID string) (err error) {
 		return nil
 	}
 	if err != nil {
-		return errtext.Errorf("Options.CacheDir: %w", err)
+		return errtext.Errorf("Options.CacheDir or MaxDiskBytes: %w", err)
 	}
 	s.rows.cache.Disk = s.rows.disk
 	if caching.Limit(s.log.Guarded()) == 0 { // otherwise the program has given the log a cache of its own
