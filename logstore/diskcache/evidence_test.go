@@ -2,6 +2,7 @@ package diskcache_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -196,4 +197,29 @@ func TestARemoveThatMissesItsFileLeavesTheCache(t *testing.T) {
 		write()
 		w.checkStore()
 	})
+}
+
+// A changed path in the cache would make a live file seem unused.
+func TestAVacuumLeavesTheCacheAlone(t *testing.T) {
+	vacuums := map[string]func(*world, *deltalog.Log) error{
+		"FindUnused": func(w *world, log *deltalog.Log) error {
+			_, err := maintenance.FindUnused(w.ctx, log, maintenance.FilesOptions{})
+			return err
+		},
+		"Tidy": func(w *world, log *deltalog.Log) error {
+			_, err := maintenance.Tidy(w.ctx, log, maintenance.TidyOptions{})
+			return err
+		},
+	}
+	for name, vacuum := range vacuums {
+		inWorld(t, classic, sameTags, func(w *world) {
+			metadata := must(deltalog.Open(w.store, deltalog.Options{}).Head(w.ctx)).Metadata
+			metadata.Configuration = map[string]string{"deltaskip.autoVacuum": "true"}
+			succeed(w.store.Put(w.ctx, deltalog.CommitName(w.version+1), linesOf(metadata)))
+			succeed(w.briefly(func(log *deltalog.Log) error { return vacuum(w, log) }))
+			if kept := must(filepath.Glob(filepath.Join(w.dir, "*.blocks"))); len(kept) > 0 {
+				w.Errorf("%s has read through the cache, which now has %d files", name, len(kept))
+			}
+		})
+	}
 }
