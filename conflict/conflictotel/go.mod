@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.26.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20270104060303-bc64cdfae17d
+	github.com/deltaskip/deltaskip v0.0.0-20270104110459-d7349a84ac93
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
