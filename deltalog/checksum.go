@@ -152,7 +152,8 @@ func wrap(name string, members []byte) []byte {
 // Validate compares the snapshot with its version's checksum file. That requires counting all files: see
 // [Snapshot.Size]. It returns nil if there is no such file, and a [ChecksumError] for the first difference.
 //
-// With a disk cache, Validate counts twice: the snapshot's own files, and those that the store has for its version.
+// A snapshot may come from a disk cache. So if the log has one, Validate also reads the version again from the store,
+// and compares that, too.
 func (s *Snapshot) Validate(ctx context.Context) error {
 	cached := caching.Serves(ctx, s.log.cached())
 	ctx = caching.Bypass(ctx)

@@ -157,6 +157,23 @@ func TestAMismatchDropsTheSidecars(t *testing.T) {
 	}
 }
 
+// Each checkpoint begins with a comparison, which must not cost the index its pages.
+func TestAComparisonThatPassesKeepsTheSidecars(t *testing.T) {
+	for name, compare := range comparisons {
+		inWorld(t, v2, sameTags, func(w *world) {
+			w.commitWithChecksum()
+			read := conflict.Read{SQL: "id = 9"}
+			must(w.askSnapshot(read))
+			succeed(w.withSnapshot(func(s *deltalog.Snapshot) error { return compare(w, s) }))
+			w.store.parquetBytes = 0
+			must(w.askSnapshot(read))
+			if w.store.parquetBytes > 0 {
+				w.Errorf("after %s, a question downloads %d bytes", name, w.store.parquetBytes)
+			}
+		})
+	}
+}
+
 func TestValidateReadsTheCheckpointFromTheStore(t *testing.T) {
 	inWorld(t, v2, sameTags, func(w *world) {
 		w.commitWithChecksum()
