@@ -17,7 +17,7 @@ import (
 type Options struct {
 	Columns  []*schema.Column // nil means all columns of the table
 	Stats    colstats.Options
-	MaxBytes int64 // approximate memory for bounds at a time; 0 means 512 MiB
+	MaxBytes int64 // approximate memory for bounds at a time; 0 means 128 MiB
 	// Progress, if set, is called with the number of files scanned since the last call. Each pass counts every file
 	// again.
 	Progress func(files int)
@@ -75,7 +75,7 @@ func measure(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, err
 		return nil, err
 	}
 	if o.MaxBytes <= 0 {
-		o.MaxBytes = 512 << 20
+		o.MaxBytes = 128 << 20
 	}
 	if o.Progress == nil {
 		o.Progress = func(int) {}
@@ -149,13 +149,23 @@ func (m *measurer) run(ctx context.Context) error {
 
 // cost returns the approximate memory that a column's bounds take, in bytes.
 func (m *measurer) cost(c *schema.Column) int64 {
+	const widthBytes = 8
 	switch c.Type.Kind {
 	case schema.String, schema.Binary:
 		return m.report.Files * 2 * (16 + 32)
 	case schema.Decimal:
-		return m.report.Files * 2 * 16
+		return m.report.Files * (2*16 + widthBytes)
 	}
-	return m.report.Files * 2 * 8
+	return m.report.Files * (2*8 + widthBytes)
+}
+
+// maxWindows limits the passes for one column, whose time would otherwise grow with the square of the files.
+const maxWindows = 16
+
+// planFor returns how to read a column within the memory.
+func (m *measurer) planFor(c *schema.Column) plan {
+	windows := 1 + (m.cost(c)-1)/m.o.MaxBytes
+	return plan{files: m.report.Files, windows: int(min(windows, maxWindows))}
 }
 
 func (m *measurer) each(ctx context.Context, layout *colstats.Layout, fn func(*colstats.Batch)) error {
@@ -172,13 +182,13 @@ func (m *measurer) each(ctx context.Context, layout *colstats.Layout, fn func(*c
 	return nil
 }
 
-// pass measures the columns of a layout in one pass over the files.
+// pass measures the columns of a layout in one pass over the files. A column that exceeds the memory takes more.
 func (m *measurer) pass(ctx context.Context, layout *colstats.Layout) error {
 	ranges := make([]ranges, len(layout.Demands))
 	columns := make([]Column, len(layout.Demands))
 	for i, d := range layout.Demands {
 		columns[i] = Column{Column: d.Column, Files: m.report.Files, Width: -1, firstUnbounded: -1}
-		ranges[i] = newRanges(d.Column.Type.Kind)
+		ranges[i] = newRanges(d.Column.Type.Kind, m.planFor(d.Column))
 	}
 	var base int64
 	m.o.Pass(m.report.Files)
@@ -195,9 +205,18 @@ func (m *measurer) pass(ctx context.Context, layout *colstats.Layout) error {
 		c := &columns[i]
 		unbounded := c.Unbounded()
 		c.Depth, c.MaxDepth = float64(unbounded), unbounded
-		if c.Bounded > 0 {
-			ranges[i].measure(c)
+		if c.Bounded == 0 {
+			continue
 		}
+		for ranges[i].endPass() {
+			again := Column{Column: c.Column} // the first pass has counted the files
+			m.o.Pass(m.report.Files)
+			err := m.each(ctx, layout, func(b *colstats.Batch) { again.add(b.Facts(i), 0, b.Len(), ranges[i]) })
+			if err != nil {
+				return err
+			}
+		}
+		ranges[i].measure(c)
 	}
 	m.report.Columns = append(m.report.Columns, columns...)
 	return nil

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -278,6 +279,52 @@ func TestDepthByCounting(t *testing.T) {
 		if err != nil || !slices.EqualFunc(some.Columns, []string{"c", "a"},
 			func(c clustering.Column, name string) bool { return c.Column.String() == name }) {
 			rt.Fatal(some, err)
+		}
+	})
+}
+
+// randomSpans returns a table with a number and a text, whose bounds are drawn from some values.
+func randomSpans(t *testing.T, seed uint64, files, values int) *deltalog.Snapshot {
+	random := rand.New(rand.NewPCG(seed, 0))
+	adds := make([]*action.Add, files)
+	for i := range adds {
+		low := random.IntN(values)
+		high := low + random.IntN(1+values/10)
+		adds[i] = stats(map[string][3]string{
+			"a": {fmt.Sprint(low), fmt.Sprint(high), "0"},
+			"s": {fmt.Sprintf(`"%030d"`, low), fmt.Sprintf(`"%030d"`, high), "0"},
+		})
+	}
+	return snapshot(t, []string{field("a", `"long"`, ""), field("s", `"string"`, "")}, nil, nil, adds...)
+}
+
+// The table has more files than a sample, so most bounds lie between two cuts. Invariant 1.
+func TestWindowsChangeNoResult(t *testing.T) {
+	const files = 20_001
+	for _, values := range []int{1, 30, 1e9} {
+		table := randomSpans(t, uint64(values), files, values)
+		want := measure(t, table, clustering.Options{})
+		got := measure(t, table, clustering.Options{MaxBytes: 12 * files})
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("%d values: got %v, want %v", values, got, want)
+		}
+	}
+}
+
+func TestMedianWidth(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		const domain = 100
+		widths := append(rapid.SliceOfN(rapid.IntRange(0, domain), 0, 40).Draw(rt, "widths"), domain)
+		var adds []*action.Add
+		for _, w := range widths {
+			adds = append(adds, stats(map[string][3]string{"a": {"0", fmt.Sprint(w), "0"}}))
+		}
+		slices.Sort(widths)
+		want := float64(widths[(len(widths)-1)/2]+widths[len(widths)/2]) / 2 / domain
+		o := clustering.Options{MaxBytes: rapid.Int64Range(1, 1000).Draw(rt, "memory")}
+		got := measure(t, snapshot(t, []string{field("a", `"long"`, "")}, nil, nil, adds...), o)["a"].Width
+		if math.Abs(got-want) > 1e-9 {
+			rt.Fatalf("got %g, want %g", got, want)
 		}
 	})
 }
