@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
 
 // maxRanges bounds how many ranges of positions dv lists without --all.
@@ -62,14 +63,15 @@ func (a *app) findAdd(ctx context.Context, t *table, path string) (*action.Add, 
 	wanted := action.CanonicalPath(path)
 	bar := a.Progress(-1, "files")
 	defer func() { _ = bar.Finish() }()
-	for add, err := range t.snapshot.Adds(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if add.Path == path || action.CanonicalPath(add.Path) == wanted {
-			return add, nil
-		}
+	adds, err := fileindex.ScanNamed(ctx, t.snapshot, colstats.Options{}, func(other string) bool {
 		_ = bar.Add(1)
+		return other == path || action.CanonicalPath(other) == wanted
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(adds) > 0 {
+		return adds[0], nil
 	}
 	return nil, fmt.Errorf("version %d has no file %s: give a path that deltaskip files lists",
 		t.snapshot.Version, path)
