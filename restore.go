@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -103,7 +102,7 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 	if err := r.t.draft(txn, func(d *definition.Draft) error { return d.Restore(r.then.Head()) }); err != nil {
 		return err
 	}
-	r.size, r.result = deltalog.Size{}, RestoreResult{
+	r.result = RestoreResult{
 		Committed: Committed{Version: txn.ReadVersion}, Restored: r.then.Version, Replaced: txn.ReadVersion,
 		DefinitionChanged: len(txn.Actions) > 0,
 	}
@@ -128,49 +127,43 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 	return err
 }
 
-// compare adds the actions for the files that only one of the versions has. It returns those to restore.
+// compare adds the actions for the files that only one of the versions has. It returns those to restore. A dry run only
+// counts the removes.
 func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Add, err error) {
-	now, err := r.t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
+	// Without LowMemory, the snapshot keeps the index that shows which files the undone commits name.
+	now, err := r.t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion})
 	if err != nil {
 		return nil, err
 	}
 	defer now.Close()
-	onlyThen := map[action.Key]bool{}
-	for a, err := range r.then.Adds(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		onlyThen[replayKey(a.Key())] = true
-		r.size.Files, r.size.Bytes = r.size.Files+1, r.size.Bytes+a.Size
-		countRows(&r.result.RowsAfter, a)
+	restore := func(a *Add) {
+		r.result.FilesRestored++
+		r.result.BytesRestored += a.Size
+		a.DataChange = true
+		adds = append(adds, a)
 	}
 	at := r.t.state.Now().UnixMilli()
 	var removed []string
-	for a, err := range now.Adds(ctx) {
-		if err != nil {
-			return nil, err
+	remove := func(a *Add) {
+		r.result.FilesRemoved++
+		r.result.BytesRemoved += a.Size
+		if !r.o.DryRun {
+			removed = append(removed, a.Path)
+			txn.Actions = append(txn.Actions, a.Removal(&at, true))
 		}
-		countRows(&r.result.RowsBefore, a)
-		if onlyThen[replayKey(a.Key())] {
-			delete(onlyThen, replayKey(a.Key()))
-			continue
-		}
-		removed = append(removed, a.Path)
-		txn.Actions = append(txn.Actions, a.Removal(&at, true))
-		r.result.FilesRemoved, r.result.BytesRemoved = r.result.FilesRemoved+1, r.result.BytesRemoved+a.Size
 	}
-	for a, err := range r.then.Adds(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if onlyThen[replayKey(a.Key())] {
-			a.DataChange = true
-			txn.Actions, adds = append(txn.Actions, a), append(adds, a)
-			r.result.FilesRestored, r.result.BytesRestored = r.result.FilesRestored+1, r.result.BytesRestored+a.Size
-		}
+	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove)
+	if err != nil {
+		return nil, err
+	}
+	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
+	r.result.RowsBefore = replaced.Rows
+	r.result.RowsAfter = restored.Rows
+	for _, a := range adds {
+		txn.Actions = append(txn.Actions, a)
 	}
 	transactionOps.ConfirmPaths(txn, removed...)
-	txn.WrittenSince, err = r.removedSince(ctx, now, onlyThen)
+	txn.WrittenSince, err = r.removedSince(ctx, now, adds)
 	return adds, err
 }
 
@@ -178,12 +171,13 @@ func replayKey(k action.Key) action.Key { return action.Key{Path: action.ReplayP
 
 // removedSince returns when the first of some files was removed. A running VACUUM with an earlier cutoff spares them
 // all. The result is zero unless each has a tombstone within the table's retention, which that VACUUM has seen, too.
-// removedSince empties the set as it goes.
-func (r *restoration) removedSince(
-	ctx context.Context, now *deltalog.Snapshot, files map[action.Key]bool,
-) (time.Time, error) {
-	if len(files) == 0 {
+func (r *restoration) removedSince(ctx context.Context, now *deltalog.Snapshot, adds []*Add) (time.Time, error) {
+	if len(adds) == 0 {
 		return time.Time{}, nil
+	}
+	files := make(map[action.Key]bool, len(adds)) // whose tombstones have yet to be found
+	for _, a := range adds {
+		files[replayKey(a.Key())] = true
 	}
 	kept, _ := property.FilesKept(now.Metadata.Configuration) // 0 if it is invalid
 	first := r.t.state.Now().UnixMilli()
@@ -202,19 +196,6 @@ func (r *restoration) removedSince(
 		}
 	}
 	return time.Time{}, nil
-}
-
-// countRows adds the rows of a file to a sum, which is -1 if it is unknown.
-func countRows(sum *int64, a *Add) {
-	n, known := colstats.Statistics(a.Stats).NumRecords()
-	switch {
-	case !known || *sum < 0:
-		*sum = -1
-	case a.DeletionVector != nil:
-		*sum += n - a.DeletionVector.Cardinality
-	default:
-		*sum += n
-	}
 }
 
 // checkFiles checks that the store has the data files and deletion vectors of some adds.

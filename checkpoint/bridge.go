@@ -25,6 +25,7 @@ func init() {
 		BriefAdds:     (*Checkpoint).briefAdds,
 		BriefRemoves:  (*Checkpoint).briefRemoves,
 		ParsedRemoves: (*Checkpoint).parsedRemoves,
+		MeasureAdds:   (*Checkpoint).measureAdds,
 		Track:         (*Checkpoint).track,
 	})
 }

@@ -1,6 +1,7 @@
 package deltalog
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
@@ -9,7 +10,10 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var replayOps = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+var (
+	replayOps    = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+	selectionOps = bridge.Of[bridge.Selections[colstats.Selection, action.Add]]()
+)
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
@@ -20,6 +24,7 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
+	bridge.Register(bridge.Differences[Snapshot]{Diff: diff})
 	bridge.Register(bridge.Scans[Snapshot, colstats.Layout, BatchOptions, colstats.Batch]{Batches: (*Snapshot).batches})
 	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{
 		CanVerifyBy: (*Log).canVerifyBy,

@@ -68,6 +68,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
+	MeasureAdds   func(*Checkpoint, context.Context, Seen, func(*storedadds.Measure)) error
 	Track         func(*Checkpoint, *Scan, storedadds.Fields) func(context.Context, func(path, vector []byte)) error
 }
 
@@ -79,6 +80,13 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 	ValidateHead   func(*Snapshot, context.Context, *Head) error
 	Verified       func(s *Snapshot, ctx context.Context, read func(*Snapshot, *Mismatch) error) error
 	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error
+}
+
+// Differences has a function of package deltalog, by which a restore compares two versions.
+type Differences[Snapshot any] struct {
+	Diff func(
+		ctx context.Context, then, now *Snapshot, onlyThen, onlyNow func(*action.Add),
+	) (thenTotals, nowTotals storedadds.Totals, err error)
 }
 
 // Scans has functions of package deltalog, by which files are listed and selected without an index.
