@@ -2,6 +2,8 @@ package live
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -11,8 +13,8 @@ import (
 // Pending has the transactions whose files must not be deleted, although the log may not name them yet.
 type Pending struct {
 	mu      sync.Mutex
-	active  map[*conflict.Transaction][]action.Action
-	unknown map[string][]action.Action // by the ids of commits whose outcome is unknown
+	active  map[*conflict.Transaction][]pendingFile
+	unknown map[string][]pendingFile // by the ids of commits whose outcome is unknown
 }
 
 // Begin notes that a transaction is being committed.
@@ -21,24 +23,53 @@ func (p *Pending) Begin(txn *conflict.Transaction) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.active == nil {
-		p.active, p.unknown = map[*conflict.Transaction][]action.Action{}, map[string][]action.Action{}
+		p.active, p.unknown = map[*conflict.Transaction][]pendingFile{}, map[string][]pendingFile{}
 	}
 	p.active[txn] = files
 }
 
-// namesOnly returns new actions that only name the same files. The caller of Commit may reuse its own actions while a
-// vacuum still needs the names. namesOnly skips nil actions, which the committer rejects.
-func namesOnly(actions []action.Action) []action.Action {
-	files := make([]action.Action, 0, len(actions))
+// A pendingFile has the names in a file action, in a fifth of its memory.
+type pendingFile struct {
+	path   string
+	vector *action.DeletionVector
+	kind   fileKind
+}
+
+// A fileKind is the type of a file action.
+type fileKind int
+
+const (
+	addedFile fileKind = iota
+	removedFile
+	changeFile
+)
+
+// action returns an action that only names the file.
+func (f pendingFile) action() action.Action {
+	switch f.kind {
+	case addedFile:
+		return &action.Add{Path: f.path, DeletionVector: f.vector}
+	case removedFile:
+		return &action.Remove{Path: f.path, DeletionVector: f.vector}
+	}
+	return &action.CDC{Path: f.path}
+}
+
+// namesOnly copies the names of files. The caller of Commit may reuse its own actions while a vacuum still needs the
+// names. namesOnly skips nil actions, which the committer rejects.
+func namesOnly(actions []action.Action) []pendingFile {
+	files := make([]pendingFile, 0, len(actions))
 	for _, a := range actions {
 		if add, _ := a.(*action.Add); add != nil {
-			files = append(files, &action.Add{Path: add.Path, DeletionVector: vectorFileOf(add.DeletionVector)})
+			vector := vectorFileOf(add.DeletionVector)
+			files = append(files, pendingFile{path: add.Path, vector: vector, kind: addedFile})
 		}
 		if r, _ := a.(*action.Remove); r != nil {
-			files = append(files, &action.Remove{Path: r.Path, DeletionVector: vectorFileOf(r.DeletionVector)})
+			vector := vectorFileOf(r.DeletionVector)
+			files = append(files, pendingFile{path: r.Path, vector: vector, kind: removedFile})
 		}
 		if cdc, _ := a.(*action.CDC); cdc != nil {
-			files = append(files, &action.CDC{Path: cdc.Path})
+			files = append(files, pendingFile{path: cdc.Path, kind: changeFile})
 		}
 	}
 	return files
@@ -72,11 +103,10 @@ func (p *Pending) Resolve(id string) {
 func (p *Pending) InUse() (all []action.Action) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, actions := range p.active {
-		all = append(all, actions...)
-	}
-	for _, actions := range p.unknown {
-		all = append(all, actions...)
+	for _, files := range slices.AppendSeq(slices.Collect(maps.Values(p.active)), maps.Values(p.unknown)) {
+		for _, f := range files {
+			all = append(all, f.action())
+		}
 	}
 	return all
 }
