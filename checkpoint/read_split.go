@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"iter"
-	"math"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
@@ -15,13 +14,16 @@ import (
 // readerAddBytes is about the memory of an add with the readerFields, apart from its path.
 const readerAddBytes = 200
 
+// maxWholeAdds is how many whole adds a piece should decode. Fewer would read the pages at the cuts too often.
+const maxWholeAdds = 1 << 14
+
 // maxMaterialized returns how many adds of a piece the last step should materialize. The step may take up to twice as
 // many. The size of the pages is a poor guide: paths often compress to almost nothing.
 func (g *groupPlan) maxMaterialized() int64 {
 	bytes := g.pathBytes()
 	switch g.scan.fields {
-	case storedadds.AllFields: // the caller keeps them all
-		return math.MaxInt32
+	case storedadds.AllFields:
+		return maxWholeAdds
 	case storedadds.ReaderFields:
 		bytes += readerAddBytes
 	}

@@ -29,6 +29,7 @@ func init() {
 	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{
 		CanVerifyBy: (*Log).canVerifyBy,
 		State:       (*Log).sharedState,
+		Options:     func(l *Log) Options { return l.o },
 		WithOptions: (*Log).withOptions,
 	})
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{

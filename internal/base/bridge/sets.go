@@ -98,6 +98,7 @@ type Scans[Snapshot, Layout, BatchOptions, Batch any] struct {
 type Logs[Log, Entry, State, Options any] struct {
 	CanVerifyBy func(l *Log, ctx context.Context, checksum Entry) (bool, error)
 	State       func(*Log) *State
+	Options     func(*Log) Options // with the defaults filled in
 	WithOptions func(*Log, Options) *Log
 }
 

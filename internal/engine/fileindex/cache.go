@@ -85,8 +85,10 @@ func bytesOf(adds map[int]storedAdd) (bytes int64) {
 	return bytes
 }
 
-// largeAddBytes is the size of an add with the statistics of 32 columns, rounded up.
-const largeAddBytes = 4 << 10
+const (
+	smallAddBytes = 512     // of a cached add with the statistics of a few columns
+	largeAddBytes = 4 << 10 // of one with the statistics of 32 columns, rounded up
+)
 
 // canHold reports whether a number of adds fit, if they are like the cached ones. An empty cache assumes large ones.
 func (c *addCache) canHold(adds int) bool {

@@ -36,4 +36,5 @@
 //     Only one with an overflow still looks for a successor, which needs fewer requests.
 //  8. A lack of memory starts no scan of a snapshot, unless the limit is zero. Selections that wait together share a
 //     pass, whose memory doesn't depend on the length of the log. Shared passes leave half of the time to other work.
+//  9. SelectParts visits the files that Select returns. The adds that it holds at once don't grow with their number.
 package fileindex

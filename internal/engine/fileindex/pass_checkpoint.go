@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -57,7 +58,7 @@ func (s *stored) streamAlike(ctx context.Context, selections []*selection, faile
 		var kept []uint64
 		for _, one := range selections {
 			gather.Progress(ctx)
-			if one.abandoned.Load() {
+			if one.abandoned.Load() || failed[one] != nil {
 				continue
 			}
 			r, err := one.program.Eval(b, &scratch)
@@ -66,6 +67,10 @@ func (s *stored) streamAlike(ctx context.Context, selections []*selection, faile
 				continue
 			}
 			hits[one] = bounds.AppendHits(hits[one], first, r)
+			if len(hits[one]) > one.maxFiles {
+				failed[one] = errManyFiles
+				continue
+			}
 			kept = unite(kept, r.May)
 		}
 		rows := slices.Collect(colstats.EachSet(kept))
@@ -74,6 +79,10 @@ func (s *stored) streamAlike(ctx context.Context, selections []*selection, faile
 			files = append(files, first+row)
 		}
 		first += b.Len()
+	}
+	maps.DeleteFunc(hits, func(one *selection, _ []bounds.Hit) bool { return failed[one] != nil })
+	if len(hits) == 0 {
+		return nil
 	}
 	adds, err := decodeAdds(ctx, wanted, files)
 	if err != nil {

@@ -1,7 +1,9 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"slices"
 
@@ -36,15 +38,49 @@ type batches = iter.Seq2[*colstats.Batch, error]
 
 // Scan returns the files of a snapshot that a program keeps, in log order. The caller may change them.
 func Scan(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options) ([]Match, error) {
-	var survivors []survivor
-	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) { // damage may show only when adds are read
-		survivors, err = readSurvivors(ctx, p, prunedBatches(ctx, s, p, o, storedadds.AllFields))
-		return err
-	})
-	if err != nil {
+	var matches []Match
+	if err := ScanParts(ctx, s, p, o, collectIn(&matches)); err != nil {
 		return nil, err
 	}
-	return matchesOf(survivors), nil
+	return matches, nil
+}
+
+// PartFiles is the least number of files in a part that isn't the last. Their whole adds take tens of megabytes.
+const PartFiles = 1 << 14
+
+// A PartVisitor gets the next files of a selection, and may keep and change them. It is called at least once. If first
+// is set, it must forget the earlier parts: a selection begins again if the checkpoint turns out to be damaged.
+type PartVisitor = func(part []Match, first bool) error
+
+// collectIn returns a visitor that keeps all files.
+func collectIn(all *[]Match) PartVisitor {
+	return func(part []Match, first bool) error {
+		if first {
+			*all = part
+		} else {
+			*all = append(*all, part...)
+		}
+		return nil
+	}
+}
+
+var errVisitFailed = errors.New("the visitor has failed")
+
+// ScanParts is like [Scan], but visits the files in parts, so that its memory doesn't grow with their number.
+func ScanParts(
+	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, visit PartVisitor,
+) error {
+	var failure error // of visit, which must not pass for damage of the checkpoint
+	guarded := func(part []Match, first bool) error {
+		if failure = visit(part, first); failure != nil {
+			return errVisitFailed
+		}
+		return nil
+	}
+	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // damage may show only when adds are read
+		return visitSurvivors(ctx, p, prunedBatches(ctx, s, p, o, storedadds.AllFields), guarded)
+	})
+	return cmp.Or(failure, err)
 }
 
 // prunedBatches returns the batches of a scan that decodes some fields of the adds that a program keeps.
@@ -126,21 +162,37 @@ func eachKept(
 	return err
 }
 
-// readSurvivors runs a program on a stream. Then it reads the adds of all survivors together, unless the stream has
-// decoded them.
-func readSurvivors(ctx context.Context, p *vectorized.Program, files batches) ([]survivor, error) {
+// visitSurvivors runs a program on a stream. It reads the adds of each part together, unless the stream has decoded
+// them.
+func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, visit PartVisitor) error {
 	var survivors []survivor
 	var selections []colstats.Selection
+	parts := 0
+	endPart := func() error {
+		if err := readAdds(ctx, survivors, selections...); err != nil {
+			return err
+		}
+		part := matchesOf(survivors)
+		survivors = nil
+		selections = nil
+		parts++
+		return visit(part, parts == 1)
+	}
 	err := eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
+		if len(survivors) >= PartFiles {
+			if err := endPart(); err != nil {
+				return err
+			}
+		}
 		var unread colstats.Selection
 		survivors, unread = appendSurvivors(survivors, b, rows, r)
 		selections = append(selections, unread)
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return survivors, readAdds(ctx, survivors, selections...)
+	return endPart()
 }
 
 // appendSurvivors appends some rows of a batch. It also selects those whose adds the stream hasn't decoded.

@@ -89,6 +89,9 @@ func survivorsOf(ctx context.Context, log *deltalog.Log, segments []*segment, wa
 			}
 		}
 	}
+	if len(wanted.files)+len(files) > wanted.maxFiles {
+		return nil, errManyFiles
+	}
 	lines, err := linesOf(ctx, log, files)
 	for i := range lines {
 		survivors[i].line = lines[i]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/bits"
 	"slices"
 	"time"
@@ -25,8 +26,49 @@ type Version struct {
 // of that version. The caller may change the adds. The error matches [deltalog.ErrReplaced] if the log has another
 // table.
 func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
+	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: math.MaxInt})
+	if needed, ok := err.(scanNeeded); ok {
+		err = x.scanLog(ctx, at, p, needed.cause, collectIn(&matches))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return matches, nil
+}
+
+// SelectParts is like Select for callers that need not hold all adds at once. If the files are too many for the cache
+// of adds, it streams them from the log, and visits several parts.
+func (x *Index) SelectParts(ctx context.Context, at Version, p *vectorized.Program, visit PartVisitor) error {
+	cacheable := x.o.Memory.Limit() / cacheShare / smallAddBytes
+	maxFiles := int(min(max(cacheable, PartFiles), math.MaxInt32))
+	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: maxFiles})
+	if needed, ok := err.(scanNeeded); ok {
+		return x.scanLog(ctx, at, p, needed.cause, visit)
+	}
+	if err != nil {
+		return err
+	}
+	return visit(matches, true)
+}
+
+// A query asks for the files of a version that a program keeps.
+type query struct {
+	Version
+	program  *vectorized.Program
+	maxFiles int // with more, the selection fails with errManyFiles before it reads their adds
+}
+
+var errManyFiles = errors.New("too many files are selected to hold their adds")
+
+// scanNeeded is the error of a selection that the files in memory can't answer.
+type scanNeeded struct{ cause error }
+
+func (e scanNeeded) Error() string { return fmt.Sprint("the selection needs a scan: ", e.cause) }
+
+// selectInMemory answers a query from the current generation, or from its successor.
+func (x *Index) selectInMemory(ctx context.Context, q query) ([]Match, error) {
 	if x.life.Err() != nil || x.o.Memory.Limit() == 0 || x.bypass.Add(-1) >= 0 {
-		return x.scanLog(ctx, at, p, x.whyAbsent())
+		return nil, scanNeeded{x.whyAbsent()}
 	}
 	x.touch()
 	x.reclaimRoom()
@@ -36,7 +78,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	defer x.selecting.Add(-1)
 	old := x.acquire()
 	defer old.release()
-	a, err := x.find(ctx, old, at, p)
+	a, err := x.find(ctx, old, q)
 	var newest int64
 	switch {
 	case err == nil && !a.doubtful && !x.suspects(old):
@@ -46,18 +88,19 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 	case isRequestError(err):
 		return nil, err
 	case needsSuccessor(err) && ctx.Err() == nil:
-		newest, err = x.replace(ctx, old, always, p.Layout())
+		newest, err = x.replace(ctx, old, always, q.program.Layout())
 	default:
-		// The version is too old, or the program has failed. It may have failed for a file that the version lacks.
-		return x.scanLog(ctx, at, p, err)
+		// The version is too old, the files are too many, or the program has failed. It may have failed for a file that
+		// the version lacks.
+		return nil, scanNeeded{err}
 	}
 	if errors.Is(err, errStale) || errors.Is(err, checkpoint.ErrCorrupt) { // a snapshot knows other ways
-		return x.scanLog(ctx, at, p, err)
+		return nil, scanNeeded{err}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return x.selectAgain(ctx, at, p, newest)
+	return x.selectAgain(ctx, q, newest)
 }
 
 // suspects reports whether a selection should look for another checkpoint, because files seem to be missing. The head
@@ -82,14 +125,14 @@ func needsSuccessor(err error) bool {
 	return inCheckpoint || errors.Is(err, errStale)
 }
 
-// selectAgain is Select after [Index.replace], which has returned newest.
-func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Program, newest int64) ([]Match, error) {
+// selectAgain is selectInMemory after [Index.replace], which has returned newest.
+func (x *Index) selectAgain(ctx context.Context, q query, newest int64) ([]Match, error) {
 	g := x.acquire()
 	defer g.release()
 	if g == nil {
-		return x.scanLog(ctx, at, p, x.whyAbsent())
+		return nil, scanNeeded{x.whyAbsent()}
 	}
-	a, err := x.find(ctx, g, at, p)
+	a, err := x.find(ctx, g, q)
 	if isRequestError(err) {
 		return nil, err
 	}
@@ -97,36 +140,36 @@ func (x *Index) selectAgain(ctx context.Context, at Version, p *vectorized.Progr
 		x.abandon(g, err, retryAfter)
 	}
 	if err != nil || a.doubtful && g.base < newest {
-		return x.scanLog(ctx, at, p, cmp.Or(err, errDoubtful))
+		return nil, scanNeeded{cmp.Or(err, errDoubtful)}
 	}
 	return a.matches, nil
 }
 
 // find is [Index.findOnce], with one retry after a failed request. Backing off is left to the store.
-func (x *Index) find(ctx context.Context, g *generation, at Version, p *vectorized.Program) (answer, error) {
-	a, err := x.findOnce(ctx, g, at, p)
+func (x *Index) find(ctx context.Context, g *generation, q query) (answer, error) {
+	a, err := x.findOnce(ctx, g, q)
 	if isRequestError(err) && ctx.Err() == nil {
-		return x.findOnce(ctx, g, at, p)
+		return x.findOnce(ctx, g, q)
 	}
 	return a, err
 }
 
 // findOnce is [generation.find], with all that has to happen before and after it. g may be nil.
-func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vectorized.Program) (answer, error) {
+func (x *Index) findOnce(ctx context.Context, g *generation, q query) (answer, error) {
 	if g == nil || g.basis.Outdated() {
 		return answer{}, errStale
 	}
-	if err := g.catchUp(ctx, at.Number, x.gaps.Load()); err != nil {
+	if err := g.catchUp(ctx, q.Number, x.gaps.Load()); err != nil {
 		return answer{}, err
 	}
 	began := time.Now()
-	a, err := g.find(ctx, at, p)
+	a, err := g.find(ctx, q)
 	g.selectedAt.Store(g.recent.version())
 	g.markSearched()
 	g.shrink()
 	x.warnOfDownloads(g)
 	if a.scanned || err == nil && g.tooLarge() {
-		x.scans.tell(ctx, at, errTooLarge, began)
+		x.scans.tell(ctx, q.Version, errTooLarge, began)
 	}
 	if !isRequestError(err) || g.overflows() { // invariant 7
 		x.startUpkeep(g)
@@ -134,7 +177,7 @@ func (x *Index) findOnce(ctx context.Context, g *generation, at Version, p *vect
 	if err != nil {
 		return a, err
 	}
-	return a, g.confirm(ctx, at, a.matches)
+	return a, g.confirm(ctx, q.Version, a.matches)
 }
 
 // confirm returns errStale if a new snapshot of the version may not have the files as they were found (invariant 1).
@@ -155,23 +198,23 @@ func (g *generation) confirm(ctx context.Context, at Version, found []Match) err
 	return nil
 }
 
-// scanLog is Select without the files in memory. cause says why they can't answer.
-func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, cause error) ([]Match, error) {
+// scanLog is SelectParts without the files in memory. cause says why they can't answer.
+func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, cause error, visit PartVisitor) error {
 	end, err := x.scans.begin(ctx, at, cause)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer end()
 	s, err := x.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &at.Number})
 	if gone, ok := errors.AsType[*deltalog.VersionError](err); ok && gone.Newest < at.Number {
-		return nil, fmt.Errorf("%w: %w", err, deltalog.ErrReplaced)
+		return fmt.Errorf("%w: %w", err, deltalog.ErrReplaced)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	if s.Metadata.ID != at.TableID {
-		return nil, fmt.Errorf("version %d now belongs to table %s: %w", at.Number, s.Metadata.ID, deltalog.ErrReplaced)
+		return fmt.Errorf("version %d now belongs to table %s: %w", at.Number, s.Metadata.ID, deltalog.ErrReplaced)
 	}
-	return Scan(ctx, s, p, x.o.Stats)
+	return ScanParts(ctx, s, p, x.o.Stats, visit)
 }

@@ -14,10 +14,11 @@ import (
 // A selection collects the files of a version that a program keeps. It follows the log: first the checkpoint, then the
 // commits in memory, and then those that have overflowed.
 type selection struct {
-	number  int64 // among the selections of the generation
-	version int64
-	program *vectorized.Program
-	files   []survivor
+	number   int64 // among the selections of the generation
+	version  int64
+	program  *vectorized.Program
+	files    []survivor
+	maxFiles int // as in a query
 
 	abandoned atomic.Bool // its caller has returned an error, so a pass may skip it
 }
@@ -61,13 +62,13 @@ type answer struct {
 }
 
 // find returns the files of a version that a program keeps. With an error, only a.scanned is valid.
-func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program) (a answer, err error) {
+func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 	v := g.recent.view.Load()
 	m := v.head.Metadata
-	if at.Number < v.oldest || at.Number > v.head.Version || m == nil || m.ID != at.TableID {
+	if q.Number < v.oldest || q.Number > v.head.Version || m == nil || m.ID != q.TableID {
 		return answer{}, errVersion
 	}
-	s := &selection{number: g.selections.Add(1), version: at.Number, program: p}
+	s := &selection{number: g.selections.Add(1), version: q.Number, program: q.program, maxFiles: q.maxFiles}
 	if g.stored != nil {
 		if s.files, a.scanned, err = g.storedSurvivors(ctx, s); err != nil {
 			return a, g.checkpointFailure(ctx, err)
@@ -76,7 +77,7 @@ func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program
 	if err := s.advance(ctx, g.recent, v); err != nil {
 		return a, err
 	}
-	if at.Number > v.held() {
+	if q.Number > v.held() {
 		a.scanned = true
 		if err := g.overflow.join(ctx, s); err != nil {
 			return a, err
@@ -91,7 +92,7 @@ func (g *generation) find(ctx context.Context, at Version, p *vectorized.Program
 func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files []survivor, streamed bool, err error) {
 	hits, err := g.searchStored(ctx, s)
 	if errors.Is(err, errTooLarge) {
-		inPass := &selection{program: s.program}
+		inPass := &selection{program: s.program, maxFiles: s.maxFiles}
 		if err := g.stored.streams.join(ctx, inPass); err != nil {
 			return nil, true, err
 		}
@@ -99,6 +100,9 @@ func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files [
 	}
 	if err != nil {
 		return nil, false, err
+	}
+	if len(hits) > s.maxFiles {
+		return nil, false, errManyFiles
 	}
 	files, err = g.stored.adds(ctx, hits)
 	return files, false, err

@@ -70,7 +70,7 @@ func (x *execution) countEdits() {
 	r.RowsCopied = 0
 	files := map[fileOutcome]int{}
 	for _, e := range x.edits {
-		r.RowsDeleted += e.newlyDeleted.Cardinality()
+		r.RowsDeleted += e.deletedRows
 		r.RowsReplaced += e.replacedRows
 		r.RowsCopied += e.copiedRows
 		files[e.outcome]++

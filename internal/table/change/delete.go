@@ -15,7 +15,7 @@ import (
 
 // Delete deletes the rows for which a predicate is TRUE.
 func Delete(ctx context.Context, t Target, where conflict.Read, o Options) (Result, error) {
-	return runWhere(ctx, t, where, o, Deletion)
+	return runWhere(ctx, t, where, o, OwnDeletion)
 }
 
 // runWhere is like [Run] for work that has a predicate, whose parameters are in o.
@@ -49,6 +49,14 @@ func Deletion(where conflict.Read) Work {
 		},
 		callsMatching: true,
 	}
+}
+
+// OwnDeletion is like [Deletion] for work that no program adjusts. Its Find may get adds whose statistics have only
+// the number of rows.
+func OwnDeletion(where conflict.Read) Work {
+	w := Deletion(where)
+	w.takesMatches = true
+	return w
 }
 
 // parameters returns the operationParameters of a DELETE or an UPDATE.

@@ -25,10 +25,13 @@ const (
 
 // A fileEdit is the work on one file.
 type fileEdit struct {
-	key          action.Key
-	outcome      fileOutcome
-	records      int64                  // physical rows
-	newlyDeleted *deletionvector.Vector // rows that this change deletes or replaces; nil if the file is untouched
+	key         action.Key
+	outcome     fileOutcome
+	records     int64 // physical rows
+	deletedRows int64 // that this change deletes or replaces
+
+	// Only a file that keeps rows has vectors. They would take more memory than the rest of a removal.
+	newlyDeleted *deletionvector.Vector // rows that this change deletes or replaces
 	allDeleted   *deletionvector.Vector // these, and the rows that were deleted before
 	descriptor   *action.DeletionVector // of allDeleted, once it is written
 
@@ -91,30 +94,33 @@ func (x *execution) decide(ctx context.Context, f File, marks Marks, e *fileEdit
 	if err != nil {
 		return err
 	}
-	e.allDeleted = before.Union(marks.Rows)
-	last, some := e.allDeleted.Max()
-	least := max(last, e.allDeleted.Cardinality()) + 1 // the log doesn't decide that no row is left
+	after := before.Union(marks.Rows)
+	last, some := after.Max()
+	least := max(last, after.Cardinality()) + 1 // the log doesn't decide that no row is left
 	if e.records, err = x.view.fileRows(ctx, f, marks, least); err != nil {
 		return err
 	}
 	if some && last >= e.records {
 		return fmt.Errorf("row %d is to be deleted, and the file has %d rows", last, e.records)
 	}
+	gone := after.Cardinality()
 	if marks.All {
-		e.allDeleted = deletionvector.Range(0, e.records)
+		gone = e.records
 	}
-	if e.allDeleted.Cardinality() == before.Cardinality() {
-		return nil
-	}
-	e.newlyDeleted = e.allDeleted.AndNot(before)
+	e.deletedRows = gone - before.Cardinality()
 	switch {
-	case e.allDeleted.Cardinality() == e.records:
+	case e.deletedRows == 0:
+		return nil
+	case gone == e.records:
 		e.outcome = fileRemoved
+		return nil
 	case x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors"):
 		e.outcome = fileMarked
 	default:
 		e.outcome = fileRewritten
 	}
+	e.allDeleted = after
+	e.newlyDeleted = after.AndNot(before)
 	return nil
 }
 
@@ -125,17 +131,13 @@ func (x *execution) removeWithoutVector(ctx context.Context, f File, marks Marks
 		return err
 	}
 	e.outcome = fileRemoved
-	e.allDeleted = deletionvector.Range(0, e.records)
-	e.newlyDeleted = deletionvector.Range(max(deletedRows(f), 0), e.records) // only counted: see source
+	e.deletedRows = max(e.records-max(deletedRows(f), 0), 0)
 	return nil
 }
 
 // source returns the rows that an edit deletes from a file, for change data.
 func (e *fileEdit) source(f File, changeType string) feedSource {
-	if e.outcome == fileRemoved { // the number of rows may come from the log
-		return feedSource{f.Add, nil, changeType}
-	}
-	return feedSource{f.Add, e.newlyDeleted, changeType}
+	return feedSource{f.Add, e.newlyDeleted, changeType} // all rows of a removed file, whatever number the log has
 }
 
 // rewrite writes the files with the rows of a file that aren't deleted, and with the rows that are placed in it.

@@ -76,7 +76,7 @@ func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *f
 	}
 	var sources []feedSource
 	for _, f := range files {
-		if e := x.edits[f.Key()]; e.newlyDeleted != nil {
+		if e := x.edits[f.Key()]; e.outcome != fileUntouched {
 			sources = append(sources, e.source(f, before))
 		}
 	}

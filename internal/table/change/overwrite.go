@@ -150,7 +150,7 @@ func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
 		}
 		read, parameters["isDynamicPartitionOverwrite"] = conflict.Read{Expr: where}, "true"
 	}
-	work := Deletion(read)
+	work := OwnDeletion(read)
 	work.Operation = "WRITE"
 	work.Parameters = parameters
 	work.Metrics = nil

@@ -22,7 +22,7 @@ func (x *execution) newProgress(files []File) *progress {
 
 func (p *progress) count(e *fileEdit) {
 	p.FilesDone++
-	p.RowsDeleted += e.newlyDeleted.Cardinality()
+	p.RowsDeleted += e.deletedRows
 }
 
 // report counts an edit unless it is nil, and tells the caller.

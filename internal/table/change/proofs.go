@@ -88,6 +88,13 @@ func (p *proofs) readBy(d retry.Definition) {
 	p.definition = d // the next comparison needs only the pointers
 }
 
+// forget drops the proofs, but not the warnings.
+func (p *proofs) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.byPath = nil
+}
+
 // isFirstWarning reports whether the call has yet to give a kind of warning.
 func (p *proofs) isFirstWarning(kind string) bool {
 	if p == nil {

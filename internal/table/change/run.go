@@ -35,6 +35,10 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 		}
 		return w, nil
 	}
+	if w.tried != nil {
+		x.once = true // its caller sums up the parts
+		return x.run(ctx, x.try)
+	}
 	result, err := x.run(ctx, x.attempt)
 	return result, t.unlessResent(ctx, slices.Concat(w.Actions, o.Actions), err)
 }
@@ -52,9 +56,10 @@ type execution struct {
 
 	definition retry.Definition // of the table, for which work was planned
 	work       Work
-	view       *View    // of the current attempt; nil if planning failed
-	boundReads []string // the reads as they were bound for the view
-	placing    bool     // the rows of Insert wait for the search: see place.go
+	view       *View           // of the current attempt; nil if planning failed
+	boundReads []string        // the reads as they were bound for the view
+	misjudged  map[string]bool // the paths of files that keep rows, although the log says that all of them match
+	placing    bool            // the rows of Insert wait for the search: see place.go
 	settled    settlement
 	rewriting  *budget.Gate // of the files and the buffered replacements that are being encoded
 	replacing  *budget.Gate // of the files that hold replacements: see awaitRoom
@@ -226,18 +231,47 @@ func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	}
 	x.keepEditsOf(files)
 	write := func(ctx context.Context) error { return x.writeFiles(ctx, files) }
-	if !x.mustPoll(x.view.Txn) {
-		return files, write(ctx)
+	current := true
+	if x.mustPoll(x.view.Txn) {
+		err = guard.Together(ctx, write, func(ctx context.Context) (err error) {
+			current, err = x.call.Confirm(ctx)
+			return err
+		})
+	} else {
+		err = write(ctx)
 	}
-	var current bool
-	err = guard.Together(ctx, write, func(ctx context.Context) (err error) {
-		current, err = x.call.Confirm(ctx)
-		return err
-	})
-	if err != nil || current {
+	if err != nil || current && !x.noteMisjudged(files) {
 		return files, err
 	}
 	return x.beginAndWrite(ctx)
+}
+
+// need returns what the work needs of the adds that it selects. A file that goes whole needs only its remove.
+func (x *execution) need() *live.Need {
+	if !x.work.takesMatches {
+		return nil
+	}
+	return &live.Need{Removes: true, Stats: func(f File) bool { return !f.AllMatch || x.misjudged[f.Path] }}
+}
+
+// noteMisjudged reports whether the commit would add a file again whose statistics may be trimmed. That takes false
+// statistics. The next selection keeps the add whole, and the edits stay valid.
+func (x *execution) noteMisjudged(files []File) (found bool) {
+	need := x.need()
+	if need == nil {
+		return false
+	}
+	for _, f := range files {
+		if need.Stats(f) || x.edits[f.Key()].outcome != fileMarked || !live.MayBeTrimmed(f) {
+			continue
+		}
+		if x.misjudged == nil {
+			x.misjudged = map[string]bool{}
+		}
+		x.misjudged[f.Path] = true
+		found = true
+	}
+	return found
 }
 
 // mustPoll reports whether the change has yet to poll for versions that were committed before the call. Under
@@ -271,9 +305,9 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 // beginReading returns a transaction with some reads, or with none, and the files that they may match.
 func (x *execution) beginReading(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []File, error) {
 	if x.sandbox != nil {
-		return x.sandbox.Begin(ctx, reads...)
+		return x.sandbox.begin(ctx, x.need(), reads)
 	}
-	return x.call.BeginChange(ctx, reads...)
+	return x.call.BeginChangeFor(ctx, x.need(), reads...)
 }
 
 // needsNewest reports whether an attempt must poll for new commits, instead of beginning as txn does.

@@ -76,6 +76,13 @@ func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Opt
 
 // Begin records reads, and returns the files of the sandbox that they may match.
 func (s *Sandbox) Begin(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []File, error) {
+	return s.begin(ctx, nil, reads)
+}
+
+// begin is Begin for a caller with a need, which may be nil.
+func (s *Sandbox) begin(
+	ctx context.Context, need *live.Need, reads []conflict.Read,
+) (*conflict.Transaction, []File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -85,7 +92,7 @@ func (s *Sandbox) Begin(ctx context.Context, reads ...conflict.Read) (*conflict.
 	if len(reads) == 0 {
 		return &txn, nil, nil
 	}
-	found, err := s.x.table.FilesAt(ctx, &txn, reads...)
+	found, err := s.x.table.FilesFor(ctx, &txn, need, reads...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -176,7 +183,7 @@ func (s *Sandbox) noteChangeData(change *execution, files []File) {
 	for _, f := range files {
 		e := change.edits[f.Key()]
 		switch {
-		case e.newlyDeleted == nil:
+		case e.outcome == fileUntouched:
 		case s.hasNewRows[f.Path]:
 			s.changedTwice = true
 		default:

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -50,7 +51,7 @@ func (v *View) locate(s *overlay.Selector) (*locator, error) {
 
 // files returns the files of a version that may have the rows.
 func (l *locator) files(ctx context.Context, version *conflict.Transaction) ([]File, error) {
-	return l.view.table.FilesAt(ctx, version, l.read)
+	return l.view.table.FilesFor(ctx, version, &live.Need{}, l.read)
 }
 
 // A filePart is some of the live rows of a file.

@@ -41,7 +41,7 @@ func Updating(
 		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 
-		update: u, keepsRowIDs: true, callsMatching: true, confirm: confirm,
+		update: u, keepsRowIDs: true, callsMatching: true, takesMatches: true, confirm: confirm,
 	}
 }
 

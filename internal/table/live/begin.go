@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -47,8 +46,14 @@ func (s *State) Begin(ctx context.Context) (*conflict.Transaction, error) { retu
 
 // BeginChange implements [Versions].
 func (s *State) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
+	return s.beginChange(ctx, nil, reads)
+}
+
+func (s *State) beginChange(
+	ctx context.Context, need *Need, reads []conflict.Read,
+) (*conflict.Transaction, []params.File, error) {
 	s.rows.inUse.Store(true)
-	txn, files, err := s.BeginWhere(ctx, reads...)
+	txn, files, err := s.beginWhere(ctx, need, reads)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -59,23 +64,31 @@ func (s *State) BeginChange(ctx context.Context, reads ...conflict.Read) (*confl
 // BeginWhere returns a transaction that reads the rows for which one of the predicates is TRUE, and the files that may
 // have such rows.
 func (s *State) BeginWhere(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
-	txn, matches, err := s.choose(ctx, reads)
+	return s.beginWhere(ctx, nil, reads)
+}
+
+func (s *State) beginWhere(
+	ctx context.Context, need *Need, reads []conflict.Read,
+) (*conflict.Transaction, []params.File, error) {
+	txn, files, err := s.choose(ctx, need, reads)
 	if err != nil {
 		return nil, nil, err
 	}
 	txn.Reads = slices.Clone(reads)
-	txn.ReadFiles = make([]conflict.ReadFile, 0, len(matches))
-	for _, m := range matches {
+	txn.ReadFiles = make([]conflict.ReadFile, 0, len(files))
+	for _, f := range files {
 		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{
-			Path: m.Add.Path, PartitionValues: m.Add.PartitionValues, DeletionVector: m.Add.DeletionVector.UniqueID(),
+			Path: f.Path, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector.UniqueID(),
 		})
 	}
 	transactionOps.ConfirmPaths(txn)
-	return txn, filesOf(matches), nil
+	return txn, files, nil
 }
 
 // choose begins a transaction and finds the files of its version.
-func (s *State) choose(ctx context.Context, reads []conflict.Read) (*conflict.Transaction, []fileindex.Match, error) {
+func (s *State) choose(
+	ctx context.Context, need *Need, reads []conflict.Read,
+) (*conflict.Transaction, []params.File, error) {
 	for refreshed := false; ; refreshed = true {
 		txn, err := s.Begin(ctx)
 		if err != nil {
@@ -85,7 +98,7 @@ func (s *State) choose(ctx context.Context, reads []conflict.Read) (*conflict.Tr
 		if len(reads) == 0 {
 			return txn, nil, nil
 		}
-		matches, err := s.find(ctx, VersionOf(txn), reads)
+		files, err := s.find(ctx, VersionOf(txn), need, reads)
 		_, cleanedUp := errors.AsType[*deltalog.VersionError](err)
 		if (cleanedUp || errors.Is(err, deltalog.ErrReplaced)) && !refreshed {
 			if err = s.Refresh(ctx); err == nil {
@@ -93,18 +106,32 @@ func (s *State) choose(ctx context.Context, reads []conflict.Read) (*conflict.Tr
 			}
 		}
 		if err != nil {
-			return nil, nil, errtext.Errorf("deltaskip: finding the files that may match: %w", err)
+			return nil, nil, selectionFailure(err)
 		}
-		return txn, matches, nil
+		return txn, files, nil
 	}
 }
 
 // FilesAt implements [Versions].
 func (s *State) FilesAt(ctx context.Context, txn *conflict.Transaction, reads ...conflict.Read) ([]params.File, error) {
+	return s.filesAt(ctx, txn, nil, reads)
+}
+
+func (s *State) filesAt(
+	ctx context.Context, txn *conflict.Transaction, need *Need, reads []conflict.Read,
+) ([]params.File, error) {
 	s.rows.inUse.Store(true)
-	matches, err := s.find(ctx, VersionOf(txn), reads)
+	files, err := s.find(ctx, VersionOf(txn), need, reads)
 	if err != nil {
-		return nil, errtext.Errorf("deltaskip: finding the files that may match: %w", err)
+		return nil, selectionFailure(err)
 	}
-	return filesOf(matches), nil
+	return files, nil
+}
+
+// selectionFailure returns the error of a selection for the user.
+func selectionFailure(err error) error {
+	if _, refused := errors.AsType[*tooManyRemoves](err); refused {
+		return errtext.Errorf("deltaskip: %w", err)
+	}
+	return errtext.Errorf("deltaskip: finding the files that may match: %w", err)
 }

@@ -16,26 +16,17 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// Files returns the files of a recent version in which one of the predicates may be TRUE, for reading their rows.
-func (s *State) Files(ctx context.Context, v Version, where ...predicate.Expr) ([]params.File, error) {
-	s.rows.inUse.Store(true)
-	matches, err := s.find(ctx, v, readsOf(where))
-	return filesOf(matches), err
+// Files returns the files of a recent version in which a predicate may be TRUE, for reading their rows. The adds may be
+// trimmed: see [Need].
+func (s *State) Files(ctx context.Context, v Version, where predicate.Expr) ([]params.File, error) {
+	return collect(func(visit PartVisitor) error { return s.EachPart(ctx, v, where, visit) })
 }
 
 // FilesIn is like Files for a snapshot. It doesn't load the files of the newest version into memory.
 func (s *State) FilesIn(
-	ctx context.Context, snapshot *deltalog.Snapshot, env predicate.Env, where ...predicate.Expr,
+	ctx context.Context, snapshot *deltalog.Snapshot, env predicate.Env, where predicate.Expr,
 ) ([]params.File, error) {
-	s.rows.inUse.Store(true)
-	program, err := s.compile(snapshot.Metadata, env, readsOf(where))
-	if err != nil {
-		return nil, err
-	}
-	ctx, end := labels.Begin(ctx, labels.Select, s.o.Commit.Table, snapshot.Metadata)
-	defer end()
-	matches, err := fileindex.Scan(ctx, snapshot, program, s.statsOptions())
-	return filesOf(matches), err
+	return collect(func(visit PartVisitor) error { return s.EachPartIn(ctx, snapshot, env, where, visit) })
 }
 
 // FileCount returns the number of files in a version, or 0 if counting them would take requests.
@@ -49,29 +40,25 @@ func (s *State) FileCount(version int64) int64 {
 // ForgetFiles drops the files in memory, because they may come from a wrong checkpoint.
 func (s *State) ForgetFiles() { s.files.Reset() }
 
-// find returns the files of a version in which one of the predicates may be TRUE.
-func (s *State) find(ctx context.Context, v Version, reads []conflict.Read) ([]fileindex.Match, error) {
+// find returns the files of a version in which one of the predicates may be TRUE. need may be nil.
+func (s *State) find(ctx context.Context, v Version, need *Need, reads []conflict.Read) ([]params.File, error) {
+	if need != nil {
+		return collect(func(visit PartVisitor) error { return s.eachPart(ctx, v, reads, *need, visit) })
+	}
 	ctx, end := labels.Begin(ctx, labels.Select, s.o.Commit.Table, v.Metadata)
 	defer end()
 	program, err := s.compile(v.Metadata, v.Env, reads)
 	if err != nil {
 		return nil, err
 	}
-	return s.files.Select(ctx, fileindex.Version{Number: v.Number, TableID: v.Metadata.ID}, program)
+	matches, err := s.files.Select(ctx, fileindex.Version{Number: v.Number, TableID: v.Metadata.ID}, program)
+	return filesOf(matches), err
 }
 
 // compile compiles reads into a program that also proves that all rows of a file match.
 func (s *State) compile(m *action.Metadata, env predicate.Env, reads []conflict.Read) (*vectorized.Program, error) {
 	workers := cmp.Or(s.o.Commit.Workers, ordered.Decoders()) // each holds a batch
 	return conflict.CompileReads(m, env, reads, vectorized.Options{Verdicts: true, Workers: workers})
-}
-
-func readsOf(where []predicate.Expr) []conflict.Read {
-	reads := make([]conflict.Read, len(where))
-	for i, e := range where {
-		reads[i].Expr = e
-	}
-	return reads
 }
 
 func (s *State) statsOptions() colstats.Options {

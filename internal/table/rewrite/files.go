@@ -27,6 +27,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -143,16 +144,19 @@ func (r *Rewrite) newJob(change Change) (_ *job, err error) {
 	return j, err
 }
 
+// filesAt returns the files of a version, with only what reading and removing them needs.
 func (r *Rewrite) filesAt(ctx context.Context, version int64) (files []*action.Add, err error) {
 	s, err := r.Log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
+	trimmer := live.Trimmer{}
 	for add, err := range s.Adds(ctx) {
 		if err != nil {
 			return nil, err
 		}
+		trimmer.Trim(add)
 		files = append(files, add)
 	}
 	return files, nil

@@ -56,10 +56,25 @@ type Version struct {
 
 	stored  func(*action.Protocol, *action.Metadata) (*live.Stored, error) // nil means [live.NewStored]
 	lookups *lookup.Queue                                                  // see [Shared]; may be nil
+	// parts visits the result of Files, without holding all of it; may be nil.
+	parts func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error
+}
+
+// eachPart visits the files in which a predicate may be TRUE.
+func (v Version) eachPart(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error {
+	if v.parts != nil {
+		return v.parts(ctx, where, visit)
+	}
+	files, err := v.Files(ctx, where)
+	if err != nil {
+		return err
+	}
+	return visit(files, true)
 }
 
 // Filtering returns a version whose scans evaluate the predicate in every file that they read.
 func Filtering(v Version) Version {
+	v.parts = nil
 	find := v.Files
 	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
 		found, err := find(ctx, where)
@@ -136,7 +151,7 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 		}
 		p.where = predicate.AllOf(p.where, p.keys.Predicate)
 	}
-	if p.call != nil {
+	if p.call != nil || onlyCounts { // these find their files later
 		return p, nil
 	}
 	return p, p.findFiles(ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -176,11 +175,23 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 		return 0, err
 	}
 	p.Ordered = false
-	p.files = slices.DeleteFunc(p.files, func(f File) bool {
-		matches, known := p.matchesIn(f)
-		n += matches
-		return known
+	err = p.version.eachPart(ctx, p.where, func(part []File, first bool) error {
+		if first {
+			n = 0
+			p.files = nil
+		}
+		for _, f := range part {
+			matches, known := p.matchesIn(f)
+			n += matches
+			if !known {
+				p.files = append(p.files, f)
+			}
+		}
+		return nil
 	})
+	if err != nil {
+		return 0, err
+	}
 	if q.Limit > 0 {
 		if p.Limit -= n; p.Limit <= 0 {
 			return q.Limit, nil

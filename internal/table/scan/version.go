@@ -31,10 +31,14 @@ func At(s *live.State, v live.Version) Version {
 func Shared(s *live.State, v live.Version) Version {
 	shared := At(s, v)
 	shared.lookups = &s.Lookups
+	shared.parts = func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error {
+		return s.EachPart(ctx, v, where, visit)
+	}
 	return shared
 }
 
 // AtSnapshot returns any version of an open table. The snapshot has to stay open until [Open] or [Count] returns.
+// The caller must not replace Version.Files.
 func AtSnapshot(s *live.State, snapshot *deltalog.Snapshot) Version {
 	env := s.Env()
 	v := At(s, live.Version{
@@ -42,6 +46,9 @@ func AtSnapshot(s *live.State, snapshot *deltalog.Snapshot) Version {
 	})
 	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
 		return s.FilesIn(ctx, snapshot, env, where)
+	}
+	v.parts = func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error {
+		return s.EachPartIn(ctx, snapshot, env, where, visit)
 	}
 	return v
 }

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/term"
 
 	live "github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
@@ -177,13 +176,12 @@ func (e tableError) Error() string {
 }
 func (e tableError) Unwrap() error { return e.err }
 
-// CheckRemoves returns the error with which the table would refuse a commit that removes some files. It writes nothing.
-func (t *Writable) CheckRemoves(ctx context.Context, removes ...action.Action) error {
+// CheckRemoves returns the error with which the table would refuse any commit. It writes nothing.
+func (t *Writable) CheckRemoves(ctx context.Context) error {
 	txn, err := t.Begin(ctx)
 	if err != nil {
 		return err
 	}
-	txn.Actions = removes
 	return t.Validate(ctx, txn)
 }
 

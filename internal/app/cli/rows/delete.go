@@ -91,7 +91,7 @@ func (a *app) delete(ctx context.Context, name string, f deleteFlags) error {
 	if where, err = a.deletedRows(t, where); err != nil {
 		return err
 	}
-	work := change.Deletion(conflict.Read{SQL: where})
+	work := change.OwnDeletion(conflict.Read{SQL: where})
 	if f.hidePredicate {
 		delete(work.Parameters, "predicate")
 	}
@@ -159,11 +159,7 @@ func (a *app) checkCertain(c *condition) error {
 
 // tryDelete is the dry run. It reads all that the real run would read.
 func (a *app) tryDelete(ctx context.Context, t *base.Writable, work change.Work) (*deleteJSON, error) {
-	plan, err := a.planDelete(ctx, t, work)
-	if err != nil {
-		return nil, err
-	}
-	return plan.summary(), plan.readRewritten(ctx)
+	return a.planDelete(ctx, t, work, readRewritten)
 }
 
 // askAndDelete deletes no row that the user hasn't confirmed. If other rows match by then, it asks again.
@@ -171,15 +167,15 @@ func (a *app) askAndDelete(
 	ctx context.Context, t *base.Writable, where string, work change.Work, note string,
 ) (*deleteJSON, error) {
 	for {
-		plan, err := a.planDelete(ctx, t, work)
+		plan := deletePlan{}
+		planned, err := a.planDelete(ctx, t, work, plan.add)
 		if err != nil {
 			return nil, err
 		}
-		planned := plan.summary()
 		if planned.RowsDeleted == 0 {
 			return planned, nil
 		}
-		total, err := a.ShowRows(ctx, t, live.Query{Where: where, Version: &plan.version}, planned.RowsDeleted)
+		total, err := a.ShowRows(ctx, t, live.Query{Where: where, Version: &planned.Version}, planned.RowsDeleted)
 		if err == nil {
 			err = a.Confirm(ctx, fmt.Sprintf("Delete %d of %s from %s?",
 				planned.RowsDeleted, total, base.Count(planned.files(), "file")))

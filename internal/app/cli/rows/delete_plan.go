@@ -7,16 +7,10 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 )
-
-// A deletePlan has the rows that a delete would remove from one version of the table.
-type deletePlan struct {
-	version int64
-	view    *change.View           // nil if no file was searched
-	files   map[string]plannedFile // those with such rows, by path
-}
 
 // A plannedFile is a file with the rows that would go.
 type plannedFile struct {
@@ -26,14 +20,13 @@ type plannedFile struct {
 	removed bool // no row would be left
 }
 
-// planDelete finds the rows that work would delete. It runs the work itself, with every row spared, and validates the
-// commit. So it fails where the real run would, except for errors of writing.
-func (a *app) planDelete(ctx context.Context, t *base.Writable, work change.Work) (*deletePlan, error) {
-	if err := t.Refresh(ctx); err != nil {
-		return nil, err
-	}
-	plan := &deletePlan{files: map[string]plannedFile{}}
-	found := map[[2]string]plannedFile{} // by path and deletion vector
+// planDelete finds the rows that work would delete, and visits each file that has some. It runs the work itself, with
+// every row spared, and validates the commit. So it fails where the real run would, except for errors of writing.
+func (a *app) planDelete(
+	ctx context.Context, t *base.Writable, work change.Work,
+	visit func(context.Context, *change.View, plannedFile) error,
+) (*deleteJSON, error) {
+	found := map[action.Key]plannedFile{} // of the current part
 	var mu sync.Mutex
 	find := work.Find
 	work.Find = func(
@@ -46,28 +39,32 @@ func (a *app) planDelete(ctx context.Context, t *base.Writable, work change.Work
 		planned, err := planFile(ctx, v, f, marks)
 		mu.Lock()
 		defer mu.Unlock()
-		plan.view = v
-		found[[2]string{f.Path, f.DeletionVector.UniqueID()}] = planned
+		found[f.Key()] = planned
 		return change.Marks{}, err
 	}
-	done, err := a.change(ctx, t, work, "")
-	plan.version = done.Version
-	if err != nil || plan.view == nil {
-		return plan, err
-	}
-	// The search is repeated if the table moves on meanwhile. Only the files of one version count.
-	plan.version = plan.view.Txn.ReadVersion
-	var removes []action.Action
-	for _, read := range plan.view.Txn.ReadFiles {
-		if f := found[[2]string{read.Path, read.DeletionVector}]; f.rows > 0 {
-			plan.files[f.Path] = f
-			removes = append(removes, f.Remove())
+	var out *deleteJSON
+	sumUp := func(ctx context.Context, v *change.View, part []change.File, first bool) (changed []change.File, _ error) {
+		defer clear(found)
+		if first {
+			out = &deleteJSON{DryRun: true, Version: v.Txn.ReadVersion}
 		}
+		for _, f := range part {
+			planned := found[f.Key()]
+			if planned.rows <= 0 {
+				continue
+			}
+			if err := visit(ctx, v, planned); err != nil {
+				return nil, err
+			}
+			out.count(v, planned)
+			changed = append(changed, f)
+		}
+		return changed, nil
 	}
-	if len(removes) == 0 {
-		return plan, nil
+	if _, err := a.change(ctx, t, change.DryRun(work, sumUp), ""); err != nil {
+		return nil, err
 	}
-	return plan, t.CheckRemoves(ctx, removes...)
+	return out, nil
 }
 
 // planFile counts the marked rows of a file.
@@ -85,41 +82,49 @@ func planFile(ctx context.Context, v *change.View, f change.File, marks change.M
 }
 
 // rewritten reports whether the other rows of a file would be written again.
-func (p *deletePlan) rewritten(f plannedFile) bool {
-	return !f.removed && !p.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
+func (f plannedFile) rewritten(v *change.View) bool {
+	return !f.removed && !v.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
-// summary returns the answer of a dry run.
-func (p *deletePlan) summary() *deleteJSON {
-	out := &deleteJSON{DryRun: true, Version: p.version}
-	for _, f := range p.files {
-		out.RowsDeleted += f.rows
-		switch {
-		case f.removed:
-			out.FilesRemoved++
-		case p.rewritten(f):
-			out.FilesRewritten++
-		default:
-			out.FilesMarked++
-		}
+// count adds a file to the answer of a dry run.
+func (d *deleteJSON) count(v *change.View, f plannedFile) {
+	d.RowsDeleted += f.rows
+	switch {
+	case f.removed:
+		d.FilesRemoved++
+	case f.rewritten(v):
+		d.FilesRewritten++
+	default:
+		d.FilesMarked++
 	}
-	return out
 }
 
-// readRewritten reads all columns of the files that would be rewritten. The search has read only those of the
-// predicate.
-func (p *deletePlan) readRewritten(ctx context.Context) error {
-	for _, f := range p.files {
-		if !p.rewritten(f) {
-			continue
-		}
-		o := datafile.ReadOptions{Stored: true, Zone: p.view.Zone}
-		for _, err := range p.view.Files.Read(ctx, p.view.Source, f.Add, o) {
-			if err != nil {
-				return err
-			}
+// readRewritten reads all columns of a file, if it would be rewritten. The search has read only those of the predicate.
+func readRewritten(ctx context.Context, v *change.View, f plannedFile) error {
+	if !f.rewritten(v) {
+		return nil
+	}
+	o := datafile.ReadOptions{Stored: true, Zone: v.Zone}
+	for _, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
+		if err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// A deletePlan has the rows that a delete would remove from one version of the table, by the paths of their files.
+type deletePlan map[string]plannedRows
+
+// plannedRows are the rows that would go from one file.
+type plannedRows struct {
+	all    bool
+	vector string // the unique id of the file's deletion vector
+	rows   *deletionvector.Vector
+}
+
+func (p deletePlan) add(_ context.Context, _ *change.View, f plannedFile) error {
+	p[f.Path] = plannedRows{all: f.marks.All, vector: f.DeletionVector.UniqueID(), rows: f.marks.Rows}
 	return nil
 }
 
@@ -128,7 +133,7 @@ var errUnconfirmed = errors.New("rows match that were not confirmed")
 
 // limit returns work that fails with errUnconfirmed rather than delete a row outside the plan. It may delete fewer
 // rows, if other writers have deleted some. Data files never change, so a path and a position identify a row.
-func (p *deletePlan) limit(work change.Work) change.Work {
+func (p deletePlan) limit(work change.Work) change.Work {
 	find := work.Find
 	work.Find = func(
 		ctx context.Context, v *change.View, f change.File, _ func(*datafile.Rows) error,
@@ -138,7 +143,7 @@ func (p *deletePlan) limit(work change.Work) change.Work {
 			return marks, err
 		}
 		now, err := planFile(ctx, v, f, marks)
-		if err == nil && !p.files[f.Path].covers(now) {
+		if err == nil && !p[f.Path].covers(now) {
 			err = errUnconfirmed
 		}
 		return marks, err
@@ -147,12 +152,12 @@ func (p *deletePlan) limit(work change.Work) change.Work {
 }
 
 // covers reports whether the plan has all marked rows of the file as it is now. The zero value covers no row.
-func (planned plannedFile) covers(now plannedFile) bool {
+func (planned plannedRows) covers(now plannedFile) bool {
 	if now.rows == 0 {
 		return true
 	}
-	if planned.marks.All { // RESTORE may have brought rows back, so another deletion vector is reason to ask again
-		return planned.Key() == now.Key()
+	if planned.all { // RESTORE may have brought rows back, so another deletion vector is reason to ask again
+		return planned.vector == now.DeletionVector.UniqueID()
 	}
-	return !now.marks.All && now.marks.Rows.SubsetOf(planned.marks.Rows)
+	return !now.marks.All && now.marks.Rows.SubsetOf(planned.rows)
 }

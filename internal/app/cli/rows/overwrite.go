@@ -166,7 +166,7 @@ func (f *overwriteFlags) try(ctx context.Context, l *load, where string) error {
 	if l.table == nil {
 		return nil
 	}
-	planned, err := l.tryDelete(ctx, l.table, change.Deletion(conflict.Read{SQL: where}))
+	planned, err := l.tryDelete(ctx, l.table, change.OwnDeletion(conflict.Read{SQL: where}))
 	if err != nil {
 		return l.table.Explain(err)
 	}

@@ -1,0 +1,253 @@
+package live
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/params"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// Statistics take most of an add's memory, and only a commit that adds the file again needs them. So a large selection
+// comes in parts, and after the first part its adds are trimmed: their statistics have only the number of rows, and
+// they share their partition values. Callers must not change these.
+
+// A Need says what a caller does with the files that it selects. The zero value is that of a reader. Where a pointer is
+// nil, the caller gets whole adds, which it may change.
+type Need struct {
+	// Stats reports whether an add must stay whole; nil means that none must.
+	Stats func(params.File) bool
+	// Removes is set if a commit will remove the files of which all rows match. The selection then fails early if that
+	// commit would be too large.
+	Removes bool
+}
+
+// MayBeTrimmed reports whether an add may lack statistics that the log has.
+func MayBeTrimmed(f params.File) bool { return f.Stats == onlyRows(f.Stats) }
+
+// A PartVisitor is like a [fileindex.PartVisitor].
+type PartVisitor = func(part []params.File, first bool) error
+
+// collect returns all files that each visits.
+func collect(each func(PartVisitor) error) (files []params.File, _ error) {
+	err := each(func(part []params.File, first bool) error {
+		if first {
+			files = part
+		} else {
+			files = append(files, part...)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// EachPart visits the files that [State.Files] returns.
+func (s *State) EachPart(ctx context.Context, v Version, where predicate.Expr, visit PartVisitor) error {
+	s.rows.inUse.Store(true)
+	return s.eachPart(ctx, v, []conflict.Read{{Expr: where}}, Need{}, visit)
+}
+
+// EachPartIn visits the files that [State.FilesIn] returns.
+func (s *State) EachPartIn(
+	ctx context.Context, snapshot *deltalog.Snapshot, env predicate.Env, where predicate.Expr, visit PartVisitor,
+) error {
+	s.rows.inUse.Store(true)
+	program, err := s.compile(snapshot.Metadata, env, []conflict.Read{{Expr: where}})
+	if err != nil {
+		return err
+	}
+	ctx, end := labels.Begin(ctx, labels.Select, s.o.Commit.Table, snapshot.Metadata)
+	defer end()
+	return fileindex.ScanParts(ctx, snapshot, program, s.statsOptions(), trimming(Need{}, visit))
+}
+
+// eachPart visits the files of a version in which one of the predicates may be TRUE.
+func (s *State) eachPart(ctx context.Context, v Version, reads []conflict.Read, need Need, visit PartVisitor) error {
+	ctx, end := labels.Begin(ctx, labels.Select, s.o.Commit.Table, v.Metadata)
+	defer end()
+	program, err := s.compile(v.Metadata, v.Env, reads)
+	if err != nil {
+		return err
+	}
+	unchecked := need.Removes
+	checked := func(part []params.File, first bool) error {
+		if unchecked && !first {
+			unchecked = false
+			if err := s.checkRemoves(ctx, v.Number, program); err != nil {
+				return err
+			}
+		}
+		return visit(part, first)
+	}
+	at := fileindex.Version{Number: v.Number, TableID: v.Metadata.ID}
+	return s.files.SelectParts(ctx, at, program, trimming(need, checked))
+}
+
+// trimming returns a visitor that trims the adds after the first part.
+func trimming(need Need, visit PartVisitor) fileindex.PartVisitor {
+	return func(matches []fileindex.Match, first bool) error {
+		part := filesOf(matches)
+		if first {
+			return visit(part, first)
+		}
+		trimmer := Trimmer{}
+		for _, f := range part {
+			if need.Stats == nil || !need.Stats(f) {
+				trimmer.Trim(f.Add)
+			}
+		}
+		return visit(part, first)
+	}
+}
+
+// onlyRows returns statistics that have only the number of rows, or none if that is unknown.
+func onlyRows(stats string) string {
+	rows, known := colstats.Statistics(stats).NumRecords()
+	if !known {
+		return ""
+	}
+	return `{"numRecords":` + strconv.FormatInt(rows, 10) + `}`
+}
+
+// A Trimmer trims adds. It has one map of values for each partition, because even a map of one value takes 300 bytes.
+type Trimmer map[string]map[string]*string
+
+// Trim leaves an add what a reader or a remove needs.
+func (t Trimmer) Trim(add *action.Add) {
+	add.Stats = onlyRows(add.Stats)
+	add.PartitionValues = t.share(add.PartitionValues)
+}
+
+func (t Trimmer) share(values map[string]*string) map[string]*string {
+	if values == nil {
+		return nil
+	}
+	var key []byte
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		key = appendText(key, name)
+		if value := values[name]; value != nil {
+			key = appendText(append(key, '='), *value)
+		}
+	}
+	if shared, ok := t[string(key)]; ok {
+		return shared
+	}
+	t[string(key)] = values
+	return values
+}
+
+// appendText appends a text after its length, so that different lists of texts stay different.
+func appendText(key []byte, text string) []byte {
+	key = strconv.AppendInt(key, int64(len(text)), 10)
+	return append(append(key, ':'), text...)
+}
+
+// checkRemoves refuses to remove the files of which all rows match, if no check or index could read the commit. It
+// keeps no file, so the refusal costs no memory. It counts neither tags nor other actions, so it never refuses a commit
+// that would fit.
+func (s *State) checkRemoves(ctx context.Context, version int64, program *vectorized.Program) error {
+	snapshot, err := s.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version})
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close() // only read: nothing is lost when closing fails
+	var files, bytes int64
+	var line []byte
+	err = fileindex.List(ctx, snapshot, program, func(f *storedadds.File, verdict vectorized.Verdict) error {
+		if verdict != vectorized.All {
+			return nil
+		}
+		add := &action.Add{
+			Path: f.Path, Size: f.Size, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector,
+			BaseRowID: f.BaseRowID, DefaultRowCommitVersion: f.DefaultRowCommitVersion,
+		}
+		line = action.Append(line[:0], params.File{Add: add}.Remove())
+		files++
+		bytes += int64(len(line) + len("\n"))
+		return nil
+	})
+	limit := logOps.Options(s.log).MaxCommitBytes
+	if err != nil || bytes <= limit {
+		return err
+	}
+	return &tooManyRemoves{files: files, limit: &action.LimitError{
+		What: "a commit", Size: bytes, Unit: "bytes", Max: limit, Option: "MaxCommitBytes",
+	}}
+}
+
+// tooManyRemoves is the refusal of a change whose commit would exceed a limit.
+type tooManyRemoves struct {
+	files int64
+	limit *action.LimitError
+}
+
+func (e *tooManyRemoves) Error() string {
+	return fmt.Sprintf("removing %d files takes %v: change fewer files at a time, "+
+		"or raise the limit for every program that uses the table", e.files, e.limit)
+}
+
+func (e *tooManyRemoves) Unwrap() error { return e.limit }
+
+// BeginChangeFor is like [Call.BeginChange] for a caller with a need, which may be nil.
+func (c *Call) BeginChangeFor(
+	ctx context.Context, need *Need, reads ...conflict.Read,
+) (*conflict.Transaction, []params.File, error) {
+	s, ok := c.table.versions.(*State)
+	if !ok { // a program's own table always returns whole adds
+		return c.BeginChange(ctx, reads...)
+	}
+	txn, files, err := s.beginChange(ctx, need, reads)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.BeginAt(txn.ReadVersion, txn.Metadata)
+	return txn, files, nil
+}
+
+// FilesFor is like [Table.FilesAt] for a caller with a need, which may be nil.
+func (t *Table) FilesFor(
+	ctx context.Context, txn *conflict.Transaction, need *Need, reads ...conflict.Read,
+) ([]params.File, error) {
+	if s, ok := t.versions.(*State); ok {
+		return s.filesAt(ctx, txn, need, reads)
+	}
+	return t.FilesAt(ctx, txn, reads...)
+}
+
+// EachPartFor visits the files that [Table.FilesFor] returns. It returns an error of visit as it is.
+func (t *Table) EachPartFor(
+	ctx context.Context, txn *conflict.Transaction, need Need, reads []conflict.Read, visit PartVisitor,
+) error {
+	s, ok := t.versions.(*State)
+	if !ok {
+		files, err := t.FilesAt(ctx, txn, reads...)
+		if err != nil {
+			return err
+		}
+		return visit(files, true)
+	}
+	s.rows.inUse.Store(true)
+	var failure error
+	err := s.eachPart(ctx, VersionOf(txn), reads, need, func(part []params.File, first bool) error {
+		failure = visit(part, first)
+		return failure
+	})
+	if failure != nil || err == nil {
+		return failure
+	}
+	return selectionFailure(err)
+}

@@ -1,0 +1,261 @@
+package costs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+// This file tests the calls that select too many files to hold their whole adds.
+
+// manyFiles is enough for several parts of a selection.
+const manyFiles = 3 * fileindex.PartFiles
+
+type dayRow struct {
+	ID   int64  `delta:"id"`
+	Note string `delta:"note"`
+	Day  int32  `delta:"day"`
+}
+
+// A crowdedLog describes a table whose files have no data.
+type crowdedLog struct {
+	seed         uint64
+	files        int
+	noteBytes    int // of each bound of the column note
+	checkpointed bool
+}
+
+// crowdedDays is the number of partitions.
+const crowdedDays = 8
+
+// write returns the store of a new table, and its number of rows.
+func (c crowdedLog) write(t *testing.T) (_ *storetest.Mem, rows int64) {
+	store := &storetest.Mem{}
+	definition := deltaskip.Definition{
+		PartitionBy: []string{"day"}, Properties: map[string]string{"delta.enableDeletionVectors": "true"},
+	}
+	must(deltaskip.CreateFor[dayRow](t.Context(), store, definition, deltaskip.Options{})).Close()
+	random := rand.New(rand.NewPCG(c.seed, 0))
+	note := strings.Repeat("n", c.noteBytes)
+	var commit []byte
+	for i := range c.files {
+		records := 1 + random.Int64N(1000)
+		rows += records
+		add := &action.Add{
+			Path: fmt.Sprintf("part-%d.parquet", i), Size: 1 + random.Int64N(1000), DataChange: true,
+			PartitionValues: map[string]*string{"day": new(fmt.Sprint(random.IntN(crowdedDays)))},
+			Stats: fmt.Sprintf(`{"numRecords":%d,"minValues":{"id":%d,"note":%[3]q},`+
+				`"maxValues":{"id":%[2]d,"note":%[3]q},"nullCount":{"id":0,"note":0}}`, records, i, note),
+		}
+		if random.IntN(100) == 0 {
+			add.Tags = map[string]*string{"owner": new(fmt.Sprint(i))}
+		}
+		commit = appendLine(commit, add)
+	}
+	if err := store.PutIfAbsent(t.Context(), deltalog.CommitName(1), commit); err != nil {
+		t.Fatal(err)
+	}
+	if c.checkpointed {
+		log := deltalog.Open(store, deltalog.Options{})
+		must(maintenance.Checkpoint(t.Context(), log, maintenance.CheckpointOptions{}))
+	}
+	return store, rows
+}
+
+// smallIndex makes an index too small to cache more than a part of a selection.
+const smallIndex = 16 * mib
+
+func openCrowded(t *testing.T, store *storetest.Mem, o deltaskip.Options) *deltaskip.Table {
+	o.NoMaintenance = true
+	if o.MaxFileBytes == 0 {
+		o.MaxFileBytes = smallIndex
+	}
+	table := must(deltaskip.Open(t.Context(), store, o))
+	t.Cleanup(table.Close)
+	return table
+}
+
+// removesOf returns the removes of a commit as lines, without their times.
+func removesOf(c *deltalog.Commit) (lines []string) {
+	for _, r := range c.Removes {
+		timeless := *r
+		timeless.DeletionTimestamp = nil
+		lines = append(lines, string(action.Append(nil, &timeless)))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// A program's own work gets whole adds, so it shows what a delete with trimmed ones must commit.
+func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
+	const where = "day > 0"
+	ctx := t.Context()
+	log := crowdedLog{seed: *firstSeed, files: manyFiles}
+	store, rows := log.write(t)
+	//lint:ignore SA1019 it is the only call that keeps whole adds
+	want := must(openCrowded(t, store, deltaskip.Options{}).Change(
+		ctx, change.Deletion(conflict.Read{SQL: where}), deltaskip.ChangeOptions{}))
+
+	alone := func(table *deltaskip.Table) (deltaskip.ChangeResult, error) { return table.Delete(ctx, where) }
+	inTransaction := func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
+		return table.Transact(ctx, func(tx *deltaskip.Tx) error {
+			_, err := tx.Delete(ctx, where)
+			return err
+		})
+	}
+	for _, tt := range []struct {
+		name         string
+		checkpointed bool
+		indexBytes   int64
+		run          func(*deltaskip.Table) (deltaskip.ChangeResult, error)
+	}{
+		{name: "commits", run: alone},
+		{name: "checkpoint", checkpointed: true, run: alone},
+		{name: "columns that don't fit", checkpointed: true, indexBytes: 64 << 10, run: alone},
+		{name: "transaction", checkpointed: true, run: inTransaction},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			log.checkpointed = tt.checkpointed
+			store, _ := log.write(t)
+			table := openCrowded(t, store, deltaskip.Options{MaxFileBytes: tt.indexBytes})
+			if n := must(table.Count(ctx, deltaskip.Query{})); n != rows {
+				t.Errorf("counted %d rows, want %d", n, rows)
+			}
+			got := must(tt.run(table))
+			if got.RowsDeleted != want.RowsDeleted || got.FilesRemoved != want.FilesRemoved {
+				t.Errorf("deleted %d rows of %d files, want %d of %d",
+					got.RowsDeleted, got.FilesRemoved, want.RowsDeleted, want.FilesRemoved)
+			}
+			if !slices.Equal(removesOf(got.Committed.Written), removesOf(want.Committed.Written)) {
+				t.Error("the removes differ")
+			}
+			earlier := deltaskip.Query{Where: where, Version: new(int64(1))}
+			if n := must(table.Count(ctx, earlier)); n != want.RowsDeleted {
+				t.Errorf("counted %d rows in the version before, want %d", n, want.RowsDeleted)
+			}
+		})
+	}
+}
+
+// The log says that all rows of a file match, so its add is trimmed. The file keeps a row, and needs its statistics.
+func TestLargeDeleteKeepsTheStatisticsOfAMarkedFile(t *testing.T) {
+	ctx := t.Context()
+	store, rows := crowdedLog{seed: *firstSeed, files: manyFiles, checkpointed: true}.write(t)
+	table := openCrowded(t, store, deltaskip.Options{})
+	appended := must(deltaskip.AppendRows(ctx, table, []dayRow{{ID: -7, Note: "stays"}, {ID: 9, Note: "goes"}}))
+	var commit []byte
+	for add := range appended.Written.Adds() {
+		add.Stats = strings.Replace(add.Stats, `"id":-7`, `"id":7`, 1)
+		commit = appendLine(commit, add)
+	}
+	if err := store.PutIfAbsent(ctx, deltalog.CommitName(appended.Version+1), commit); err != nil {
+		t.Fatal(err)
+	}
+
+	got := must(openCrowded(t, store, deltaskip.Options{}).Delete(ctx, "id >= 0"))
+	if got.RowsDeleted != rows+1 || got.FilesRemoved != manyFiles || got.FilesMarked != 1 {
+		t.Fatalf("deleted %d rows, removed %d files, and marked %d", got.RowsDeleted, got.FilesRemoved, got.FilesMarked)
+	}
+	for add := range got.Committed.Written.Adds() {
+		var stats struct{ MaxValues dayRow }
+		if err := json.Unmarshal([]byte(add.Stats), &stats); err != nil || stats.MaxValues.Note != "stays" {
+			t.Errorf("the marked file has the statistics %s", add.Stats)
+		}
+	}
+}
+
+func TestRemovesBeyondTheLimitOfACommitAreRefused(t *testing.T) {
+	store, _ := crowdedLog{seed: *firstSeed, files: manyFiles, checkpointed: true}.write(t)
+	limited := func(bytes int64) *deltaskip.Table {
+		return openCrowded(t, store, deltaskip.Options{Log: deltalog.Options{MaxCommitBytes: bytes}})
+	}
+	searched := false
+	o := deltaskip.ChangeOptions{Progress: func(deltaskip.ChangeProgress) { searched = true }}
+	_, err := limited(mib).DeleteWith(t.Context(), "true", o)
+	refusal, ok := errors.AsType[*action.LimitError](err)
+	if !ok || refusal.Option != "MaxCommitBytes" || searched {
+		t.Fatalf("got %v; searched: %t", err, searched)
+	}
+	if _, err := tryDeletion(t, limited(mib), func() {}); !errors.Is(err, action.ErrLimit) {
+		t.Errorf("the dry run got %v", err)
+	}
+	done := must(limited(refusal.Size).Delete(t.Context(), "true"))
+	if size := done.Committed.Written.Entry.Size; done.Version != 2 || size < refusal.Size {
+		t.Errorf("version %d has %d bytes, and the refusal counted %d", done.Version, size, refusal.Size)
+	}
+}
+
+// tryDeletion makes a dry run that deletes all rows, and returns the number of files.
+func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files int, err error) {
+	work := change.OwnDeletion(conflict.Read{SQL: "true"})
+	work.Find = func(context.Context, *change.View, change.File, func(*datafile.Rows) error) (change.Marks, error) {
+		return change.Marks{}, nil
+	}
+	tried := func(_ context.Context, _ *change.View, part []change.File, _ bool) ([]change.File, error) {
+		files += len(part)
+		afterPart()
+		return part, nil
+	}
+	//lint:ignore SA1019 the command makes its dry runs like this
+	_, err = table.Change(t.Context(), change.DryRun(work, tried), deltaskip.ChangeOptions{})
+	return files, err
+}
+
+// A dry run holds only some parts of the files. An overwrite holds each file, but not its statistics.
+func TestMemoryOfRemovals(t *testing.T) {
+	const (
+		few, many        = 3 * fileindex.PartFiles, 6 * fileindex.PartFiles
+		noteBytes        = 200 // with these statistics, an overwrite would exceed its bound
+		dryRunBytes      = 50  // for each file
+		overwritingBytes = 950
+	)
+	if testing.Short() {
+		t.Skip("it writes large logs")
+	}
+	errMeasured := errors.New("measured")
+	held := func(files int) (dryRun, overwrite int64) {
+		store, _ := crowdedLog{seed: *firstSeed, files: files, noteBytes: noteBytes, checkpointed: true}.write(t)
+		table := openCrowded(t, store, deltaskip.Options{})
+		before := liveHeap()
+		measure := func() { dryRun = liveHeap() - before } // the last part counts, because nothing is read ahead then
+		if n := must(tryDeletion(t, table, measure)); n != files {
+			t.Errorf("the dry run saw %d of %d files", n, files)
+		}
+		o := deltaskip.OverwriteOptions{Confirm: func(deltaskip.ChangeResult) error {
+			overwrite = liveHeap() - before
+			return errMeasured
+		}}
+		noRows := func(func(arrow.RecordBatch, error) bool) {}
+		if _, err := table.Overwrite(t.Context(), o, noRows); err != errMeasured {
+			t.Fatal(err)
+		}
+		return dryRun, overwrite
+	}
+	smallDryRun, smallOverwrite := held(few)
+	largeDryRun, largeOverwrite := held(many)
+	t.Logf("dry runs hold %d and %d bytes, and overwrites %d and %d",
+		smallDryRun, largeDryRun, smallOverwrite, largeOverwrite)
+	if each := (largeDryRun - smallDryRun) / (many - few); each > dryRunBytes {
+		t.Errorf("a dry run holds %d bytes for each file, want at most %d", each, dryRunBytes)
+	}
+	if each := (largeOverwrite - smallOverwrite) / (many - few); each > overwritingBytes {
+		t.Errorf("an overwrite holds %d bytes for each file, want at most %d", each, overwritingBytes)
+	}
+}
