@@ -23,10 +23,16 @@ const (
 	pathLeaves                    // path
 	identityLeaves                // path, and the location of the deletion vector
 	readerLeaves                  // those of readerFields
+	outlineLeaves                 // those of outlineFields, and stats_parsed.numRecords
 )
 
 // readerFields are what a reader of a file's rows needs of its add.
 var readerFields = []string{"path", "partitionValues", "size", "deletionVector", "baseRowId", "defaultRowCommitVersion"}
+
+// outlineFields are what maintenance needs to choose among files.
+var outlineFields = []string{
+	"path", "partitionValues", "size", "modificationTime", "deletionVector", "tags", "clusteringProvider",
+}
 
 // A fetchMode says how adds are fetched. The zero value is the cheapest way to whole adds, and nearly always enough.
 type fetchMode struct {
@@ -163,6 +169,8 @@ func (k planKey) chooseColumns() *fetchPlan {
 			return parsedTwin(n)
 		case k.leaves == readerLeaves:
 			return slices.Contains(add.Children, n) && !slices.Contains(readerFields, n.Name)
+		case k.leaves == outlineLeaves:
+			return slices.Contains(add.Children, n) && !slices.Contains(outlineFields, n.Name)
 		case k.leaves == textLeaves:
 			return n != text
 		case k.leaves == identityLeaves && n.Name == "deletionVector":
@@ -177,6 +185,9 @@ func (k planKey) chooseColumns() *fetchPlan {
 	plan := &fetchPlan{leaves: k.leaves, root: root}
 	if k.leaves == addLeaves {
 		k.chooseStatistics(plan, add)
+	}
+	if parsed := add.Child("stats_parsed"); k.leaves == outlineLeaves && parsed.Child("numRecords").FlatLeaf() {
+		root.Children = append(root.Children, onlyNumRecords(parsed))
 	}
 	return plan
 }
@@ -196,9 +207,13 @@ func (k planKey) chooseStatistics(plan *fetchPlan, add *leaf.Node) {
 	// The level of any leaf shows whether an add without a text has a struct. The footer often can't show that every
 	// add has a text: Spark omits the null count of long strings.
 	if records := parsed.Child("numRecords"); records.FlatLeaf() && (texts < 0 || texts != adds) {
-		presenceLeaf := without(parsed, func(n *leaf.Node) bool { return n != records })
-		plan.root.Children = append(plan.root.Children, presenceLeaf)
+		plan.root.Children = append(plan.root.Children, onlyNumRecords(parsed))
 	}
+}
+
+func onlyNumRecords(parsed *leaf.Node) *leaf.Node {
+	records := parsed.Child("numRecords")
+	return without(parsed, func(n *leaf.Node) bool { return n != records })
 }
 
 // values returns how many rows have a value of a flat leaf, or -1 if the footer doesn't show that.

@@ -39,7 +39,7 @@ func newSeeker(plan *fetchPlan) *seeker {
 	s := &seeker{rowReader: r, text: text, typed: r.action.root.hasType(addType)}
 	isRepeated := func(c *cursor) bool { return c.node.Rep > 0 }
 	for _, e := range r.action.root.children {
-		if e.shape == mapping && plan.leaves == readerLeaves { // a map takes more memory than all other fields
+		if e.shape == mapping && plan.leaves != addLeaves { // a map takes more memory than all other fields
 			e.sharedMaps = map[string]map[string]*string{}
 		}
 		if e.shape == object && e.node.Name == "deletionVector" && !slices.ContainsFunc(e.all, isRepeated) {

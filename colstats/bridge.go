@@ -15,5 +15,5 @@ func init() {
 		BatchOf: batchOfKept,
 		KeysOf:  keptKeys,
 	})
-	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds})
+	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds, Outline: outlineAdds})
 }

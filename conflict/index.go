@@ -148,9 +148,28 @@ func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_
 			}
 		}
 		matches, err := x.files.Select(ctx, fileindex.Version{Number: at.Version, TableID: at.Metadata.ID}, p)
-		if err == nil && txn.origin != x.origin() { // the index may have another history with the same numbers
-			err = x.log.CheckNotReplaced(ctx, at)
+		if err == nil {
+			err = x.confirmHistory(ctx, txn)
 		}
 		return matches, err
 	})
+}
+
+// listing is like SelectFiles for a transaction from this index's Begin, but selects no files yet.
+func (x *Index) listing(txn *Transaction, read Read) (fileindex.Listing, error) {
+	at := txn.head
+	program, err := CompileReads(at.Metadata, txn.Env, []Read{read}, vectorized.Options{})
+	if err != nil {
+		return nil, err
+	}
+	confirm := func(ctx context.Context) error { return x.confirmHistory(ctx, txn) }
+	return x.files.Listing(fileindex.Version{Number: at.Version, TableID: at.Metadata.ID}, program, confirm), nil
+}
+
+// confirmHistory returns an error if the index may have selected from another history with the same numbers.
+func (x *Index) confirmHistory(ctx context.Context, txn *Transaction) error {
+	if txn.origin == x.origin() {
+		return nil
+	}
+	return x.log.CheckNotReplaced(ctx, txn.head)
 }

@@ -44,7 +44,8 @@ type KeptFacts[Batch, Layout, Facts, Keys any] struct {
 
 // Selections has functions of package colstats, by which the index of files reads adds without a detour through JSON.
 type Selections[Selection, Add any] struct {
-	Decode func(context.Context, []Selection) ([]*Add, error)
+	Decode  func(context.Context, []Selection) ([]*Add, error)
+	Outline func(context.Context, []Selection) ([]*Add, error)
 }
 
 // Checkpoints has functions of package checkpoint, for the index of files and for maintenance.
@@ -135,6 +136,11 @@ type Transactions[Transaction, Basis any] struct {
 	Basis        func(*Transaction) Basis
 	ConfirmPaths func(t *Transaction, paths ...string)
 	YieldFiles   func(*Transaction)
+}
+
+// Indexes has a function of package conflict, by which a compaction follows the files of an index.
+type Indexes[Index, Transaction, Read, Listing any] struct {
+	Listing func(*Index, *Transaction, Read) (Listing, error)
 }
 
 // DataFiles has a function of package datafile, by which a compaction tests whether it may write.

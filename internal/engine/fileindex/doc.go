@@ -21,6 +21,8 @@
 // (trees.go). Once many files have changed, the next generation is built from a newer checkpoint, whose pages a busy
 // index first brings to the disk cache (downloads.go). Callers use the old generation meanwhile.
 //
+// Maintenance chooses among all files by their outlines, and follows the commits with them: see [Listing].
+//
 // Invariants:
 //
 //  1. Select returns the files that Scan returns for a new snapshot of the version, whatever commits arrive meanwhile.
@@ -37,4 +39,6 @@
 //  8. A lack of memory starts no scan of a snapshot, unless the limit is zero. Selections that wait together share a
 //     pass, whose memory doesn't depend on the length of the log. Shared passes leave half of the time to other work.
 //  9. SelectParts visits the files that Select returns. The adds that it holds at once don't grow with their number.
+//  10. A [Listing] tells of the files that Scan returns, and its Adds are those that Select would return.
+//     While its generation stays, following it costs only the new commits.
 package fileindex

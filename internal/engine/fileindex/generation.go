@@ -24,6 +24,7 @@ var (
 
 // A generation is one checkpoint, and the commits after it. It is safe for concurrent use.
 type generation struct {
+	id     int64
 	log    *deltalog.Log
 	limit  int64   // bytes
 	base   int64   // the version of the checkpoint; -1 if there is none
@@ -41,6 +42,8 @@ type generation struct {
 	selectedAt atomic.Int64               // the newest version when a selection last ended
 
 	searchedLineBytes atomic.Int64 // view.appliedLineBytes when the generation was built, or a selection last ended
+
+	kept keptState // protected by Index.mu. It has a limit of its own
 
 	detach func() bool  // keeps the end of the index from closing the checkpoint
 	refs   atomic.Int64 // the last one closes the checkpoint
@@ -66,6 +69,7 @@ func checkpointVersion(p *deltalog.Parts) int64 { return p.Version - int64(len(p
 // newGeneration returns the generation of a checkpoint, without the commits after it. The caller releases it.
 func (x *Index) newGeneration(parts *deltalog.Parts, detach func() bool) *generation {
 	g := &generation{
+		id:     generations.Add(1),
 		log:    x.log,
 		limit:  x.room(),
 		base:   checkpointVersion(parts),

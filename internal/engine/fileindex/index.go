@@ -164,16 +164,18 @@ func (x *Index) swap(g *generation) (old *generation) {
 func (x *Index) account() {
 	var u usage
 	var tail backlog.Tail
+	var kept int64
 	if x.current != nil {
+		kept = x.current.kept.bytes
 		u = x.current.usage()
 		tail = x.current.tail()
 	}
-	x.o.Memory.Set(u.total())
+	x.o.Memory.Set(u.total() + kept)
 	x.addHandle.Set(u.adds())
 	if x.current != nil && u.exceeds(x.current.limit) {
 		x.handle.Set(0) // it is dropped when its selections end, so no other index has to make room for it
 	} else {
-		x.handle.Set(u.total() - u.adds())
+		x.handle.Set(u.total() - u.adds() + kept)
 	}
 	x.meter.SetTail(tail)
 }

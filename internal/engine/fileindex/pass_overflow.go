@@ -20,16 +20,13 @@ var windowBytes int64 = 8 << 20
 func (g *generation) readOverflow(ctx context.Context, selections []*selection) (failures, error) {
 	v := g.recent.view.Load()
 	first := v.held() + 1
-	var last, largest int64
+	var last int64
 	for _, s := range selections {
 		last = max(last, s.version)
 	}
-	for _, id := range v.overflow {
-		largest = max(largest, id.Size())
-	}
 	failed := failures{}
 	w := g.newWindow(v.held())
-	for c, err := range logtail.Read(ctx, first, last, readAhead(largest), g.commitReader(last-first+1)) {
+	for c, err := range logtail.Read(ctx, first, last, g.overflowAhead(), g.commitReader(last-first+1)) {
 		if err != nil {
 			return nil, commitFailure(err)
 		}
@@ -44,6 +41,15 @@ func (g *generation) readOverflow(ctx context.Context, selections []*selection) 
 		}
 	}
 	return failed, nil
+}
+
+// overflowAhead returns how many commits of the overflow are read at once.
+func (g *generation) overflowAhead() int {
+	var largest int64
+	for _, id := range g.recent.view.Load().overflow {
+		largest = max(largest, id.Size())
+	}
+	return readAhead(largest)
 }
 
 // A window is some consecutive commits of the overflow.

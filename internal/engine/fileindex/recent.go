@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -26,6 +27,7 @@ type recent struct {
 	log           *deltalog.Log
 	stats         colstats.Options
 	hasCheckpoint bool
+	base          int64 // the version before the commits
 
 	view atomic.Pointer[view]
 
@@ -41,6 +43,9 @@ type view struct {
 	segments []*segment
 	overflow []ledger.Fingerprint // the newest commits, whose files didn't fit
 
+	removes      []removal // of the commits after removedSince, up to the overflow
+	removedSince int64
+
 	weight    int64 // of all commits: see [weightOf]
 	changes   int   // adds and removes
 	net       int64 // files added minus files removed; in the overflow, each action counts
@@ -53,6 +58,29 @@ type view struct {
 
 // held returns the newest version whose files are in memory.
 func (v *view) held() int64 { return v.head.Version - int64(len(v.overflow)) }
+
+// A removal is a remove action, as a [Follower] needs it.
+type removal struct {
+	file    uint64
+	version int64
+}
+
+// removesAfter returns the removes after one version, up to another.
+func (v *view) removesAfter(earlier, version int64) []removal {
+	after := func(version int64) int {
+		return sort.Search(len(v.removes), func(i int) bool { return v.removes[i].version > version })
+	}
+	return v.removes[after(earlier):after(version)]
+}
+
+// forgetRemoves drops the older half of the removes if they outnumber the files that have a history. That is so only
+// without a checkpoint, where telling a follower of all files takes no request.
+func (v *view) forgetRemoves(histories int) {
+	if len(v.removes) > 2*max(histories, keptRemovals) {
+		v.removedSince = v.removes[len(v.removes)/2].version
+		v.removes = slices.Clone(v.removesAfter(v.removedSince, v.head.Version))
+	}
+}
 
 // mostlyRemoved reports whether forgetting the removed files is worth copying the others.
 func (v *view) mostlyRemoved() bool {
@@ -75,7 +103,8 @@ type fileHistory struct {
 
 func newRecent(log *deltalog.Log, parts *deltalog.Parts, stats colstats.Options) *recent {
 	r := &recent{log: log, stats: stats, hasCheckpoint: parts.Checkpoint != nil, histories: map[key]fileHistory{}}
-	v := &view{oldest: checkpointVersion(parts)}
+	r.base = checkpointVersion(parts)
+	v := &view{oldest: r.base, removedSince: r.base}
 	v.head = deltalog.Head{Version: v.oldest, Metadata: parts.Metadata}
 	if len(parts.Commits) == 0 {
 		v.head.Entry = parts.Entry
@@ -106,6 +135,7 @@ func (r *recent) apply(c *deltalog.Commit) {
 	}
 	r.remove(&v, c.Removes[removed:])
 	r.addSegment(&v, added)
+	v.forgetRemoves(len(r.histories))
 	r.view.Store(&v)
 }
 
@@ -139,8 +169,14 @@ func (v *view) moveHead(c *deltalog.Commit) {
 
 func (r *recent) remove(v *view, removes []*action.Remove) {
 	for _, remove := range removes {
-		r.record(v, filehash.KeyOf([]byte(remove.Path), []byte(remove.DeletionVector.UniqueID())), nil)
+		k := keyOfRemove(remove)
+		r.record(v, k, nil)
+		v.removes = append(v.removes, removal{file: k.Lo, version: v.head.Version}) // older views end before it
 	}
+}
+
+func keyOfRemove(r *action.Remove) key {
+	return filehash.KeyOf([]byte(r.Path), []byte(r.DeletionVector.UniqueID()))
 }
 
 // record notes that the version of v adds a file, or removes it if f is nil.
@@ -226,6 +262,14 @@ func (r *recent) dropReplaced(survivors []survivor, version int64) []survivor {
 		h, ok := r.histories[s.key]
 		return ok && h.first <= version
 	})
+}
+
+// hasReplaced is like dropReplaced for one file.
+func (r *recent) hasReplaced(k key, version int64) bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	h, ok := r.histories[k]
+	return ok && h.first <= version
 }
 
 // removedWithoutVector reports whether a commit after a file's add has removed its path, but without naming its

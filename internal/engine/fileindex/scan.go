@@ -114,23 +114,29 @@ func ScanNamed(
 	ctx context.Context, s *deltalog.Snapshot, o colstats.Options, wanted func(path string) bool,
 ) (adds []*action.Add, err error) {
 	o.Lines = true
-	noColumns := &colstats.Layout{Table: &schema.Table{}}
 	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		var selections []colstats.Selection
-		for b, err := range s.Batches(ctx, noColumns, deltalog.BatchOptions{Stats: o, Paths: true}) {
-			if err != nil {
-				return err
-			}
-			rows, err := rowsNamed(b, wanted)
-			if err != nil {
-				return err
-			}
-			selections = append(selections, b.Adds().Select(rows))
-		}
-		adds, err = selectionOps.Decode(ctx, selections)
+		adds, err = readNamed(ctx, s.Batches(ctx, noColumns, deltalog.BatchOptions{Stats: o, Paths: true}), wanted)
 		return err
 	})
 	return adds, err
+}
+
+var noColumns = &colstats.Layout{Table: &schema.Table{}}
+
+// readNamed returns the adds of a stream whose paths are wanted.
+func readNamed(ctx context.Context, files batches, wanted func(path string) bool) ([]*action.Add, error) {
+	var selections []colstats.Selection
+	for b, err := range files {
+		if err != nil {
+			return nil, err
+		}
+		rows, err := rowsNamed(b, wanted)
+		if err != nil {
+			return nil, err
+		}
+		selections = append(selections, b.Adds().Select(rows))
+	}
+	return selectionOps.Decode(ctx, selections)
 }
 
 func rowsNamed(b *colstats.Batch, wanted func(path string) bool) (rows []int, _ error) {

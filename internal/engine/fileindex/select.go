@@ -56,6 +56,10 @@ type query struct {
 	Version
 	program  *vectorized.Program
 	maxFiles int // with more, the selection fails with errManyFiles before it reads their adds
+
+	// A [Listing] sets one of these.
+	named     *named     // chooses the files instead of the program
+	following *following // gets outlines instead of an answer
 }
 
 var errManyFiles = errors.New("too many files are selected to hold their adds")
@@ -200,6 +204,12 @@ func (g *generation) confirm(ctx context.Context, at Version, found []Match) err
 
 // scanLog is SelectParts without the files in memory. cause says why they can't answer.
 func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, cause error, visit PartVisitor) error {
+	scan := func(s *deltalog.Snapshot) error { return ScanParts(ctx, s, p, x.o.Stats, visit) }
+	return x.withSnapshot(ctx, at, cause, scan)
+}
+
+// withSnapshot scans a new snapshot of a version, when it is its turn.
+func (x *Index) withSnapshot(ctx context.Context, at Version, cause error, scan func(*deltalog.Snapshot) error) error {
 	end, err := x.scans.begin(ctx, at, cause)
 	if err != nil {
 		return err
@@ -216,5 +226,5 @@ func (x *Index) scanLog(ctx context.Context, at Version, p *vectorized.Program, 
 	if s.Metadata.ID != at.TableID {
 		return fmt.Errorf("version %d now belongs to table %s: %w", at.Number, s.Metadata.ID, deltalog.ErrReplaced)
 	}
-	return ScanParts(ctx, s, p, x.o.Stats, visit)
+	return scan(s)
 }

@@ -17,6 +17,7 @@ type selection struct {
 	number   int64 // among the selections of the generation
 	version  int64
 	program  *vectorized.Program
+	named    *named // as in a query
 	files    []survivor
 	maxFiles int // as in a query
 
@@ -25,7 +26,7 @@ type selection struct {
 
 // advance applies some commits to the selection, and parses the adds of its files. v is a view of r.
 func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
-	added, err := survivorsOf(ctx, r.log, v.segments, s)
+	added, err := s.inSegments(ctx, r, v.segments)
 	if err != nil {
 		return err
 	}
@@ -38,6 +39,13 @@ func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
 		f.doubtful = f.doubtful || r.removedWithoutVector(f.add, f.added)
 	}
 	return nil
+}
+
+func (s *selection) inSegments(ctx context.Context, r *recent, segments []*segment) ([]survivor, error) {
+	if s.named != nil {
+		return s.named.inSegments(ctx, r, segments, s.version)
+	}
+	return survivorsOf(ctx, r.log, segments, s)
 }
 
 // parse sets the add, unless it is set. It drops the line, so that many adds aren't in memory twice.
@@ -69,6 +77,10 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 		return answer{}, errVersion
 	}
 	s := &selection{number: g.selections.Add(1), version: q.Number, program: q.program, maxFiles: q.maxFiles}
+	s.named = q.named
+	if q.following != nil {
+		return answer{scanned: q.Number > v.held()}, q.following.advance(ctx, g, v, q.Number)
+	}
 	if g.stored != nil {
 		if s.files, a.scanned, err = g.storedSurvivors(ctx, s); err != nil {
 			return a, g.checkpointFailure(ctx, err)
@@ -90,6 +102,10 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 
 // storedSurvivors returns the files of the checkpoint that a selection keeps, including removed ones.
 func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files []survivor, streamed bool, err error) {
+	if s.named != nil {
+		files, err = s.named.inCheckpoint(ctx, g)
+		return files, false, err
+	}
 	hits, err := g.searchStored(ctx, s)
 	if errors.Is(err, errTooLarge) {
 		inPass := &selection{program: s.program, maxFiles: s.maxFiles}

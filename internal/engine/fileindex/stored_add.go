@@ -6,7 +6,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/engine/bounds"
 )
 
@@ -50,8 +49,7 @@ func decodeAdds(ctx context.Context, selections []colstats.Selection, files []in
 	}
 	adds := make(map[int]storedAdd, len(files))
 	for i, add := range decoded {
-		k := filehash.KeyOf([]byte(add.Path), []byte(add.DeletionVector.UniqueID()))
-		adds[files[i]] = storedAdd{decoded: add, key: k}
+		adds[files[i]] = storedAdd{decoded: add, key: keyOf(add)}
 	}
 	return adds, nil
 }

@@ -1,0 +1,155 @@
+package fileindex
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Listing has the files of a version that a program keeps, for maintenance. Such a caller chooses among all files by
+// their outlines, again and again, and needs the whole adds of few.
+//
+// An outline is an add without statistics, apart from the number of rows. Outlines share their maps, so callers must
+// not change them.
+type Listing interface {
+	// Follow tells a follower what has changed since a cursor, and moves the cursor on. If it can't tell that, it resets
+	// the follower, and adds all files. After an error, the cursor is valid for what the follower has been told.
+	//
+	// The result only guides. It may have a file that a newer checkpoint lacks.
+	Follow(ctx context.Context, cursor *Cursor, to Follower) error
+	// Adds returns the whole adds that the version has for the paths of some files, whatever their deletion vectors are
+	// by now. Invariant 1 holds for them. The files were all in the version of the cursor, which is no later.
+	Adds(ctx context.Context, cursor Cursor, files []Ref) ([]*action.Add, error)
+	// Keep stores a follower's state of some size, and Kept returns it. The index may drop it at any time.
+	Keep(state any, bytes int64)
+	Kept() any
+}
+
+// A Follower keeps what it needs of the files of a listing. It may be told of a change twice.
+type Follower interface {
+	Reset()
+	Remove(file uint64) // by [FileHash]; the follower may never have had the file
+	// NeedsRecords reports whether to read the statistics of a file whose outline lacks the number of rows.
+	NeedsRecords(outline *action.Add) bool
+	// Add adds a file, or replaces the one with the same [FileHash]. The outline may be a whole add.
+	Add(outline *action.Add, ref Ref)
+}
+
+// A Cursor says what a follower has been told. The zero Cursor means nothing.
+type Cursor struct {
+	generation int64 // its id; 0 after a scan of the log
+	base       int64 // the version of its checkpoint
+	version    int64
+}
+
+// generations counts the generations of all indexes, and gives each its id.
+var generations atomic.Int64
+
+// A Ref names a file, and says where its add is.
+type Ref struct {
+	Path, File uint64 // see [PathHash] and [FileHash]
+	// place is the position in the checkpoint of the cursor's generation, or the complement of the version that has
+	// added the file.
+	place int64
+}
+
+// RefOf returns the Ref of an add whose place is unknown.
+func RefOf(add *action.Add) Ref { return refAt(add, keyOf(add), ^0) }
+
+func refAt(add *action.Add, k key, place int64) Ref {
+	ref := Ref{Path: k.Lo, File: k.Lo, place: place}
+	if add.DeletionVector != nil {
+		ref.Path = PathHash(add.Path)
+	}
+	return ref
+}
+
+// PathHash identifies a path within one process. A collision may cost work, but must not give a wrong result.
+func PathHash(path string) uint64 { return filehash.KeyOf([]byte(path), nil).Lo }
+
+// FileHash is like [PathHash], for the path together with the deletion vector.
+func FileHash(add *action.Add) uint64 { return keyOf(add).Lo }
+
+func keyOf(add *action.Add) key {
+	return filehash.KeyOf([]byte(add.Path), []byte(add.DeletionVector.UniqueID()))
+}
+
+// A listing is the Listing of an index.
+type listing struct {
+	index   *Index
+	at      Version
+	program *vectorized.Program
+	confirm func(context.Context) error
+}
+
+// Listing returns the listing of a version. The program must be compiled for its schema. confirm may be nil, or is
+// called after the index has found whole adds, and may reject them.
+func (x *Index) Listing(at Version, p *vectorized.Program, confirm func(context.Context) error) Listing {
+	return &listing{index: x, at: at, program: p, confirm: confirm}
+}
+
+func listingFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errtext.Errorf("finding the files: %w", err)
+}
+
+// A keptState is what a follower has left to a generation.
+type keptState struct {
+	state any
+	bytes int64
+}
+
+func (l *listing) Keep(state any, bytes int64) {
+	x := l.index
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.current != nil {
+		x.current.kept = keptState{state: state, bytes: bytes}
+		x.account()
+	}
+}
+
+func (l *listing) Kept() any {
+	x := l.index
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.current == nil {
+		return nil
+	}
+	return x.current.kept.state
+}
+
+// Whole is the Listing of a caller that has all adds of a version anyway.
+type Whole []*action.Add
+
+// Follow implements [Listing].
+func (w Whole) Follow(_ context.Context, _ *Cursor, to Follower) error {
+	to.Reset()
+	for _, add := range w {
+		to.Add(add, RefOf(add))
+	}
+	return nil
+}
+
+// Adds implements [Listing].
+func (w Whole) Adds(_ context.Context, cursor Cursor, files []Ref) (adds []*action.Add, _ error) {
+	wanted := newNamed(cursor, files)
+	for _, add := range w {
+		if wanted.hasPath(add.Path) {
+			adds = append(adds, add)
+		}
+	}
+	return adds, nil
+}
+
+// Keep implements [Listing].
+func (Whole) Keep(any, int64) {}
+
+// Kept implements [Listing].
+func (Whole) Kept() any { return nil }
