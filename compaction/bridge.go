@@ -1,10 +1,15 @@
 package compaction
 
 import (
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+var (
+	indexOps = bridge.Of[bridge.Indexes[conflict.Index, conflict.Transaction, conflict.Read, fileindex.Listing]]()
+	logOps   = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+)

@@ -81,7 +81,11 @@ func (v versions) BeginChange(
 	ctx context.Context, reads ...conflict.Read,
 ) (*conflict.Transaction, []params.File, error) {
 	txn, adds, err := v.Table.Begin(ctx, reads[0])
-	return txn, filesOf(adds), err
+	files := make([]params.File, len(adds))
+	for i, add := range adds {
+		files[i].Add = add
+	}
+	return txn, files, err
 }
 
 func (v versions) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {

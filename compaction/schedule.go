@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
@@ -78,14 +79,21 @@ func (e engine) Begin(ctx context.Context) (*conflict.Transaction, error) { retu
 // Refresh has nothing to do, because an index polls the log for each transaction.
 func (engine) Refresh(context.Context) error { return nil }
 
-func (e engine) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
+// BeginListing implements [live.Lister].
+func (e engine) BeginListing(
+	ctx context.Context, read conflict.Read,
+) (*conflict.Transaction, fileindex.Listing, error) {
 	txn, err := e.index.Begin(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	txn.ByRows = true
-	adds, err := e.index.SelectFiles(ctx, txn, reads[0]) // a compaction has one read
-	return txn, filesOf(adds), err
+	listing, err := indexOps.Listing(e.index, txn, read)
+	return txn, listing, err
+}
+
+func (engine) BeginChange(context.Context, ...conflict.Read) (*conflict.Transaction, []params.File, error) {
+	return nil, nil, errors.ErrUnsupported
 }
 
 func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
@@ -93,14 +101,6 @@ func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict
 }
 
 func (e engine) Domains() map[string]*action.DomainMetadata { return e.index.Head().Domains }
-
-func filesOf(adds []*action.Add) []params.File {
-	files := make([]params.File, len(adds))
-	for i, add := range adds {
-		files[i].Add = add
-	}
-	return files
-}
 
 // onlyCompacts has the methods of [live.Versions] that no compaction calls.
 type onlyCompacts struct{}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -38,14 +39,14 @@ func (c *compactor) commit(ctx context.Context, groups []*group) error {
 			return err
 		}
 		c.result.Conflicts = append(c.result.Conflicts, lost)
-		next, files, failed := c.beginWhere(ctx, c.o.Where)
+		next, listing, failed := c.beginWhere(ctx, c.o.Where)
 		if failed != nil {
 			return failed
 		}
 		if next.ReadVersion == at.ReadVersion || !live.DefinitionOf(next).Same(live.DefinitionOf(at)) {
 			return err
 		}
-		if groups, _, failed = c.follow(ctx, groups, files); failed != nil || len(groups) == 0 {
+		if groups, _, failed = c.follow(ctx, groups, listing); failed != nil || len(groups) == 0 {
 			return failed
 		}
 		repeat = true
@@ -76,7 +77,7 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 		if !c.isWorthCatchingUp(ctx, at) {
 			break
 		}
-		next, files, err := c.beginWhere(ctx, c.o.Where)
+		next, listing, err := c.beginWhere(ctx, c.o.Where)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -85,7 +86,7 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 		}
 		at = next
 		var marks int64
-		if groups, marks, err = c.follow(ctx, groups, files); err != nil {
+		if groups, marks, err = c.follow(ctx, groups, listing); err != nil {
 			return nil, nil, err
 		}
 		if marks <= fewMarks {
@@ -110,11 +111,15 @@ func (c *compactor) isWorthCatchingUp(ctx context.Context, at *conflict.Transact
 	return err == nil && newest.ReadVersion-at.ReadVersion > fewVersions
 }
 
-// follow returns the groups that can be committed on a newer version with the given files, and discards the others.
+// follow returns the groups that can be committed on the newer version of a listing, and discards the others.
 // Groups that know where their rows went take over the marks of that version, which follow counts.
 func (c *compactor) follow(
-	ctx context.Context, groups []*group, files []*action.Add,
+	ctx context.Context, groups []*group, listing fileindex.Listing,
 ) (left []*group, marks int64, err error) {
+	files, err := c.addsIn(ctx, listing, groups)
+	if err != nil {
+		return nil, 0, err
+	}
 	byPath := map[string]*action.Add{}
 	for _, f := range files {
 		byPath[f.Path] = f
@@ -255,7 +260,7 @@ func (c *compactor) count(committed conflict.Committed, groups []*group) {
 		for _, a := range g.adds {
 			one.FilesAdded++
 			one.BytesAdded += a.Size
-			c.made[a.Path] = true
+			c.made[fileindex.PathHash(a.Path)] = true
 		}
 		g.committed = true
 		g.adds = nil

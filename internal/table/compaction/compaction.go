@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/zeroed"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -67,7 +68,8 @@ func workersIn(memory int64) int {
 // Run merges small files. Its result also tells what was committed before an error. If it has to leave out a file or a
 // partition, it merges the rest, and then returns the reason.
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
-	c := &compactor{table: t, excluded: &exclusions{}}
+	c := &compactor{table: t, excluded: &exclusions{}, part: &part{}}
+	defer func() { c.censusLease.Release() }()
 	if !o.DryRun {
 		place, err := t.AwaitPlace(ctx, budget.Job{Manual: true})
 		if err != nil {
@@ -86,7 +88,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 	ctx = c.table.Cleanups.Adopt(ctx)
 	c.result = Result{Version: -1}
-	c.made = map[string]bool{}
+	c.made = map[uint64]bool{}
 	c.reporting = make(chan struct{}, 1)
 	err := c.table.Do(ctx, func(call *live.Call) error {
 		c.call = call
@@ -121,8 +123,16 @@ type compactor struct {
 	clustered   bool  // the table has clustering columns, whether rows are sorted by them or not
 	badOrder    error // see CheckOrder
 	result      Result
-	made        map[string]bool // the paths of the files that it has committed
+	made        map[uint64]bool // the files that it has committed, by the hashes of their paths
 	merging     int             // the number of groups that are merged at once
+
+	listing     fileindex.Listing // of txn
+	census      *census           // nil before the first count
+	lasting     bool              // the census serves the next compaction, too
+	censusLease *budget.Lease     // unless it is lasting
+	part        *part
+	plannedAt   fileindex.Cursor // of the last plan
+	mostFiles   int              // in one commit
 
 	// If rows are sorted:
 	sortedBy  []*schema.Column
@@ -133,16 +143,17 @@ type compactor struct {
 	automatic bool            // files are chosen as by [Auto]
 	current   bool            // the program's own commits keep the table up to date
 	lightOnly bool            // it leaves files alone that would make a group heavy
-	taken     map[string]bool // the paths of files that another compactor of the process is merging
+	taken     map[uint64]bool // like made, for the files that another compactor of the process is merging
 	excluded  *exclusions
 	refused   atomic.Bool   // see isRefused
-	newest    *action.Add   // see noteNewest
+	newest    *action.Add   // see census
 	heavyTime time.Duration // that heavy groups took
 
 	began     time.Time // when txn began
 	overtaken bool      // see compactAlone
 	leased    bool      // it holds the lease, so no other process compacts automatically
 
+	hasBacklog   bool // see [part.hasBacklog]
 	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
 
 	reporting chan struct{} // holds a value while progress is in use. No mutex: Options.Progress may make requests
@@ -154,19 +165,31 @@ type compactor struct {
 const maxRounds = 3
 
 func (c *compactor) compact(ctx context.Context, o Options) error {
-	files, err := c.begin(ctx, o)
-	if err != nil {
+	if err := c.begin(ctx, o); err != nil {
 		return err
 	}
 	ctx, end := labels.Begin(ctx, labels.Compact, c.table.Name, c.txn.Metadata)
 	defer end()
-	c.noteNewest(files)
-	first := map[string]bool{}
-	for _, f := range files {
-		first[f.Path] = true
+	for {
+		if err := c.compactPart(ctx, o); err != nil {
+			return err
+		}
+		if c.automatic || c.part.isLast() { // an Auto moves on between its polls
+			return nil
+		}
+		c.part = &part{from: c.part.to, newest: c.part.newest}
+		clear(c.made) // these files are done, although their age puts them into a later part
+		if err := c.begin(ctx, o); err != nil {
+			return err
+		}
 	}
+}
+
+// compactPart merges the files of the census.
+func (c *compactor) compactPart(ctx context.Context, o Options) error {
+	var only map[string]bool
 	for round := 1; ; {
-		groups := c.choose(files)
+		groups := c.choose(only)
 		err := c.carryOut(ctx, groups)
 		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got
 			return c.startOver(ctx, o, groups)
@@ -185,13 +208,13 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 		default:
 			return nil
 		}
-		if files, err = c.begin(ctx, o); err != nil {
+		only = failed
+		if again {
+			only = nil
+		}
+		if err := c.begin(ctx, o); err != nil {
 			return err
 		}
-		files = slices.DeleteFunc(files, func(f *action.Add) bool {
-			isNew := !first[f.Path] && !c.made[f.Path]
-			return isNew || !again && !failed[partitionKey(f)]
-		})
 	}
 }
 
@@ -221,6 +244,9 @@ func turnsOnRowTracking(err error) bool {
 func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) error {
 	c.unplan(planned, func(g *group) bool { return !g.committed })
 	c.progress = Progress{}
+	if !c.automatic {
+		c.part = &part{}
+	}
 	if err := c.call.Poll(ctx); err != nil {
 		return err
 	}
@@ -237,21 +263,6 @@ func (c *compactor) unplan(planned []*group, dropped func(*group) bool) {
 	}
 }
 
-// choose chooses the groups to merge.
-func (c *compactor) choose(files []*action.Add) []*group {
-	files = slices.DeleteFunc(files, func(f *action.Add) bool {
-		return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.Size) || c.clusteredByOthers(f)
-	})
-	files = c.excluded.filter(files)
-	switch {
-	case c.byKey:
-		return c.planSorted(files)
-	case c.automatic:
-		return c.planAutomatic(files)
-	}
-	return c.plan(files)
-}
-
 // carryOut merges and commits groups.
 func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 	for _, g := range groups {
@@ -259,15 +270,20 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 		c.progress.Files += g.Files
 		c.progress.Bytes += g.Bytes
 	}
+	c.hasBacklog = slices.ContainsFunc(groups, c.part.hasBacklog)
 	if c.o.DryRun {
 		return nil
 	}
 	if c.leased && !c.lightOnly && slices.ContainsFunc(groups, func(g *group) bool { return c.isHeavy(g.Bytes) }) {
 		defer c.beginHeavyWork(ctx, groups)()
 	}
-	for len(groups) > 0 {
+	for isFirst := true; len(groups) > 0; isFirst = false {
 		n := c.inOneCommit(groups)
-		if err := c.mergeAndCommit(ctx, groups[:n]); err != nil {
+		loaded, err := c.loadSources(ctx, groups[:n], isFirst)
+		if err != nil {
+			return err
+		}
+		if err := c.mergeAndCommit(ctx, loaded); err != nil {
 			return err
 		}
 		groups = groups[n:]
@@ -278,12 +294,14 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 // inOneCommit returns how many of the first groups are merged and committed together; at least one.
 func (c *compactor) inOneCommit(groups []*group) int {
 	var bytes, disk int64
+	files := 0
 	for i, g := range groups {
 		bytes += g.Bytes
+		files += g.Files
 		if c.automatic && len(c.sortedBy) > 0 { // trails stay until the commit
-			disk += diskBytes(c.filesOf(g), c.o.MemoryBytes/int64(c.o.Workers))
+			disk += diskBytes(g.files, c.o.MemoryBytes/int64(c.o.Workers))
 		}
-		if i > 0 && (bytes > c.o.CommitBytes || disk > autoDiskBytes) {
+		if i > 0 && (bytes > c.o.CommitBytes || disk > autoDiskBytes || files > c.mostFiles) {
 			return i
 		}
 	}
@@ -293,55 +311,60 @@ func (c *compactor) inOneCommit(groups []*group) int {
 var errNotAllowed = fmt.Errorf("%w, which doesn't allow its clients to compact (DATA_REORGANIZATION): unless the "+
 	"catalog compacts the table itself, small files pile up", deltalog.ErrCatalogManaged)
 
-// begin finds the table's files, and refuses tables that can't be compacted.
-func (c *compactor) begin(ctx context.Context, o Options) ([]*action.Add, error) {
-	txn, files, err := c.beginWhere(ctx, o.Where)
+// begin counts the files of the newest version that is known. If the log no longer has that version, it polls.
+func (c *compactor) begin(ctx context.Context, o Options) error {
+	err := c.beginKnown(ctx, o)
+	_, cleanedUp := errors.AsType[*deltalog.VersionError](err)
+	if !cleanedUp && !errors.Is(err, deltalog.ErrReplaced) {
+		return err
+	}
+	if err := c.call.Poll(ctx); err != nil {
+		return err
+	}
+	return c.beginKnown(ctx, o)
+}
+
+// beginKnown is begin without a poll. It refuses tables that can't be compacted.
+func (c *compactor) beginKnown(ctx context.Context, o Options) error {
+	txn, listing, err := c.beginWhere(ctx, o.Where)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	managed := errors.Is(deltalog.CheckReadable(txn.Protocol), deltalog.ErrCatalogManaged)
 	if managed && !logstore.AllowsCompaction(c.table.Source.Table) {
-		return nil, errNotAllowed
+		return errNotAllowed
 	}
 	c.txn = txn
+	c.listing = listing
 	c.began = time.Now()
 	if c.schema, err = schema.Parse(txn.Metadata.SchemaString, txn.Metadata.PartitionColumns,
 		txn.Metadata.Configuration); err != nil {
-		return nil, err
+		return err
 	}
 	c.o = withDefaults(o, c.schema)
 	c.fixedMemory = o.MemoryBytes != 0 && !c.automatic
 	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
+	c.mostFiles = commitFiles(c.table.Cache.Work())
 	if o.Workers <= 0 {
 		c.o.Workers = min(runtime.GOMAXPROCS(0), max(workersIn(c.o.MemoryBytes), budget.LeastFiles))
 	}
 	if err := c.checkWhere(); err != nil {
-		return nil, err
+		return err
 	}
 	clusterBy, err := clusterby.Columns(c.table.Domains())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	stored := datafile.TableOptions{Stored: true, Zone: txn.Env.Zone, ClusterBy: clusterBy}
 	if c.files, err = datafile.NewTableWith(txn.Protocol, txn.Metadata, stored); err != nil {
-		return nil, err
+		return err
 	}
 	if _, err := c.files.NewMover(ctx, c.table.Source.Table, c.o.Files, &action.Add{}).Close(); err != nil {
-		return nil, err // the table's files can't be written
+		return err // the table's files can't be written
 	}
 	c.tracked = txn.Metadata.Enabled(property.RowTracking)
 	c.chooseOrder(clusterBy)
-	return files, nil
-}
-
-// beginWhere returns a transaction, and the files of the partitions that a predicate chooses.
-func (c *compactor) beginWhere(ctx context.Context, where string) (*conflict.Transaction, []*action.Add, error) {
-	txn, files, err := c.call.BeginChange(ctx, conflict.Read{SQL: cmp.Or(where, "true")})
-	adds := make([]*action.Add, len(files))
-	for i, f := range files {
-		adds[i] = f.Add
-	}
-	return txn, adds, err
+	return c.updateCensus(ctx)
 }
 
 // checkWhere returns an error unless the predicate only has partition columns. Other columns don't say which files to
@@ -368,6 +391,9 @@ func (c *compactor) checkWhere() error {
 
 // mergeAndCommit merges some groups, and commits the result.
 func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err error) {
+	if len(groups) == 0 {
+		return nil
+	}
 	if err := c.table.TestStore(ctx); err != nil { // a read-only role fails here, before it reads any file
 		return err
 	}
@@ -377,6 +403,9 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 		}
 		for _, g := range groups {
 			c.closeMoves(g)
+			g.sources = nil // later groups need the memory
+			g.record = nil
+			g.marked = nil
 		}
 	}()
 	lease, memory := c.reserve(groups)

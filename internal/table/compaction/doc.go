@@ -1,9 +1,17 @@
 // Package compaction merges the small files of a table into larger ones, without changing its rows.
 //
-//	files ── plan ──► groups within a partition ── merge or sort ──► new files ── commit ──► the groups that can follow
-//	                                                                                         what other writers did
+//	index ── outlines ──► census ── plan ──► groups ── whole adds ──► merge or sort ──► new files ──► commit
 //
 // Programs call it as github.com/deltaskip/deltaskip.Table.Compact.
+//
+// A plan needs a few columns of each file, and a merge the whole adds of few files:
+//
+//	census.go         the files that a plan may choose, and the partitions in which it has to look
+//	census_update.go  how a census reads the table once, and then follows its commits
+//	part.go           how a job that doesn't fit into memory is divided
+//	plan.go           the groups, each within a partition
+//	sources.go        their whole adds, for one commit at a time
+//	commit.go         which groups can follow what other writers did
 //
 // A merged file has the rows of its sources one after the other, and the commit says so. Then transactions that delete
 // rows of the sources at the same time don't conflict: the rows are deleted from the merged file. A compaction that
@@ -12,6 +20,7 @@
 // A table with a declared key or clustering columns gets its rows sorted instead:
 //
 //	plan_sorted.go  which files are sorted together by a declared key: large files, and a few recent ones above them
+//	plan_large.go   how these large files are kept in order
 //	plan_disk.go    how automatic compaction keeps these groups within the temporary folder
 //	sort.go         the external sort, with sort_runs.go, key.go and radix.go
 //	sort_output.go  where one new file ends and the next begins
@@ -36,4 +45,7 @@
 //  6. In a table with deletion vectors, rows that others mark during a sort don't make it start again.
 //  7. Automatic compaction plans no group whose temporary files exceed a fixed size, by its estimate.
 //  8. An unreadable file, a refused partition or a missing temporary folder stops no other merge (exclusions.go).
+//  9. A census that fits gives the plan that the whole adds of all files would give.
+//  10. A repeated poll costs the changes since the last one, and the files that it may choose in their partitions.
+//  11. A census and a commit each stay within a limit. The parts of a job together have each file once.
 package compaction

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
@@ -19,15 +17,20 @@ import (
 // written, and sorts that need a temporary folder. Each plan would otherwise choose them again, and fail. The zero
 // value has none. It is safe for concurrent use.
 type exclusions struct {
-	mu       sync.Mutex
-	all      map[subject]exclusion
-	now      time.Time // of the last call of expire, so that nothing returns during a compaction
-	report   error     // about the first exclusion since takeReport that is worth one
-	reported time.Time
+	mu         sync.Mutex
+	all        map[subject]exclusion
+	partitions map[string]bool // of the exclusions that are in force
+	ended      []string        // the partitions in which one has ended since takeEnded
+	now        time.Time       // of the last call of expire, so that nothing returns during a compaction
+	report     error           // about the first exclusion since takeReport that is worth one
+	reported   time.Time
 }
 
-// A subject is a file, or a partition if the path is empty.
-type subject struct{ path, partition string }
+// A subject is a file, or a whole partition if the hash of the path is zero.
+type subject struct {
+	partition string
+	path      uint64
+}
 
 // An exclusion is the time for which a subject is left alone.
 type exclusion struct {
@@ -42,7 +45,9 @@ func (x *exclusions) add(s subject, room int64, err error) {
 	defer x.mu.Unlock()
 	if x.all == nil {
 		x.all = map[subject]exclusion{}
+		x.partitions = map[string]bool{}
 	}
+	x.partitions[s.partition] = true
 	e, known := x.all[s]
 	if isDamage(err) {
 		e.pause = maxErrorPause
@@ -60,23 +65,30 @@ func (x *exclusions) add(s subject, room int64, err error) {
 	}
 }
 
-// filter removes the files that are left alone.
-func (x *exclusions) filter(files []*action.Add) []*action.Add {
+// concerns reports whether some files of a partition are left alone.
+func (x *exclusions) concerns(partition string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if len(x.all) == 0 {
+	return x.partitions[partition]
+}
+
+// filter removes the files of a partition that are left alone.
+func (x *exclusions) filter(partition string, files []*file) []*file {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.partitions[partition] {
 		return files
 	}
-	slices.SortStableFunc(files, func(a, b *action.Add) int { return cmp.Compare(a.Size, b.Size) })
-	var kept []*action.Add
-	bytes := map[subject]int64{}
+	slices.SortStableFunc(files, func(a, b *file) int { return cmp.Compare(a.size, b.size) })
+	whole := x.all[subject{partition: partition}]
+	var kept []*file
+	var bytes int64
 	for _, f := range files {
-		if x.all[subject{path: f.Path}].until.After(x.now) {
+		if x.all[subject{partition: partition, path: f.Path}].until.After(x.now) {
 			continue
 		}
-		partition := subject{partition: partitionKey(f)}
-		bytes[partition] += max(f.Size, 0)
-		if e := x.all[partition]; !e.until.After(x.now) || bytes[partition] < e.room {
+		bytes += max(f.size, 0)
+		if !whole.until.After(x.now) || bytes < whole.room {
 			kept = append(kept, f)
 		}
 	}
@@ -87,8 +99,28 @@ func (x *exclusions) filter(files []*action.Add) []*action.Add {
 func (x *exclusions) expire() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	maps.DeleteFunc(x.all, func(_ subject, e exclusion) bool { return x.now.Sub(e.until) > maxErrorPause })
-	x.now = time.Now()
+	now := time.Now()
+	clear(x.partitions)
+	for s, e := range x.all {
+		switch {
+		case e.until.After(now):
+			x.partitions[s.partition] = true
+		case e.until.After(x.now):
+			x.ended = append(x.ended, s.partition)
+		case x.now.Sub(e.until) > maxErrorPause:
+			delete(x.all, s)
+		}
+	}
+	x.now = now
+}
+
+// takeEnded returns the partitions in which an exclusion has ended since its last call.
+func (x *exclusions) takeEnded() []string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	ended := x.ended
+	x.ended = nil
+	return ended
 }
 
 // takeReport returns why something was excluded since its last call. It returns nil if that was reported recently.
@@ -103,7 +135,7 @@ func (x *exclusions) takeReport() error {
 // exclude excludes what has made a group fail, so that the next plan has less. It returns false if the cause is
 // unknown, and may affect all groups.
 func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
-	partition := subject{partition: partitionKey(g.sources[0])}
+	partition := subject{partition: g.partition}
 	switch {
 	case ctx.Err() != nil:
 		return false
@@ -121,7 +153,7 @@ func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
 
 func (c *compactor) excludeRefused(g *group, err error) {
 	const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
-	c.excluded.add(subject{partition: partitionKey(g.sources[0])}, 0, errtext.Errorf(text, g.sources[0].Path, err))
+	c.excluded.add(subject{partition: g.partition}, 0, errtext.Errorf(text, g.sources[0].Path, err))
 	c.refused.Store(true)
 }
 
@@ -149,7 +181,7 @@ func failedPartitions(groups []*group) map[string]bool {
 	failed := map[string]bool{}
 	for _, g := range groups {
 		if g.failed {
-			failed[partitionKey(g.sources[0])] = true
+			failed[g.partition] = true
 		}
 	}
 	return failed

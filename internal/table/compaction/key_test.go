@@ -97,7 +97,6 @@ func FuzzSortedTag(f *testing.F) {
 }
 
 func TestPlanSorted(t *testing.T) {
-	const target = 64 << 20
 	large := []string{"a-f 64", "g-m 64", "n-s 64", "t-z 64"}
 	for _, tt := range []struct {
 		name      string
@@ -119,7 +118,8 @@ func TestPlanSorted(t *testing.T) {
 		{"more if many rows are above", []string{"a-f 64 30", "g-m 64", "n-z 64 10", "a-z 16"}, true,
 			`[0 2 3] ["" "g" "m\x00" ""]`},
 	} {
-		c := &compactor{o: Options{TargetBytes: target}, automatic: tt.automatic, order: "order", table: live.NewTable(nil, rows.Source{}, nil, nil)}
+		c := &compactor{o: Options{TargetBytes: target}, automatic: tt.automatic, byKey: true, order: "order"}
+		c.table = live.NewTable(nil, rows.Source{}, nil, nil)
 		var files []*action.Add
 		for i, text := range tt.files {
 			var s span
@@ -135,7 +135,7 @@ func TestPlanSorted(t *testing.T) {
 			files = append(files, f)
 		}
 		got := ""
-		for _, g := range c.planSorted(files) {
+		for _, g := range c.planOf(files...) {
 			var paths, bounds []string
 			for _, f := range g.sources {
 				paths = append(paths, f.Path)

@@ -1,15 +1,11 @@
 package compaction
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
 )
@@ -17,8 +13,10 @@ import (
 // A group has files that are merged, and the files that come of it.
 type group struct {
 	Group
-	sources []*action.Add
-	failed  bool // it is given up, and the cause is excluded
+	partition string        // its key
+	files     []*file       // as planned
+	sources   []*action.Add // only from the start of the merge until the commit
+	failed    bool          // it is given up, and the cause is excluded
 
 	adds   []*action.Add           // written, and neither committed nor deleted yet
 	record *conflict.CompactedFile // where the rows went; nil if they changed their order
@@ -32,9 +30,13 @@ type group struct {
 	committed bool
 }
 
-func newGroup(sources ...*action.Add) *group {
-	g := &group{}
-	g.setSources(sources)
+func newGroup(files ...*file) *group {
+	g := &group{partition: files[0].partition.key, files: files}
+	g.Group = Group{Partition: partitionValues(g.partition), Files: len(files)}
+	for _, f := range files {
+		g.Bytes += f.size
+		g.DeletedRows += f.deleted
+	}
 	return g
 }
 
@@ -47,24 +49,35 @@ func (g *group) setSources(sources []*action.Add) {
 	}
 }
 
+// choose chooses the groups to merge. only is as for [census.plan].
+func (c *compactor) choose(only map[string]bool) []*group {
+	c.plannedAt = c.census.cursor
+	c.newest = c.census.newest
+	for _, key := range c.excluded.takeEnded() {
+		if p := c.census.partitions[key]; p != nil {
+			c.census.unsettle(p)
+		}
+	}
+	return c.census.plan(c.lightOnly, only, func(p *partition) []*group {
+		switch {
+		case c.byKey:
+			return c.planSorted(p)
+		case c.automatic:
+			return c.planAutomatic(c.available(p, p.all()))
+		}
+		return c.split(c.available(p, p.all()))
+	})
+}
+
+// available removes the files of a partition that this plan has to leave alone.
+func (c *compactor) available(p *partition, files []*file) []*file {
+	files = slices.DeleteFunc(files, func(f *file) bool { return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.size) })
+	return c.excluded.filter(p.key, files)
+}
+
 // maxDeleted is the share of deleted rows from which on a file is written again without them, even if it is large.
 // Spark's OPTIMIZE has the same limit.
 const maxDeleted = 0.05
-
-// plan chooses the files to merge. Groups are in the order of their partitions, and have old files before new ones.
-func (c *compactor) plan(files []*action.Add) (groups []*group) {
-	partitions := map[string][]*action.Add{}
-	for _, f := range files {
-		if c.isSmall(f) || c.worthPurging(f) || c.isUnclustered(f) {
-			key := partitionKey(f)
-			partitions[key] = append(partitions[key], f)
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(partitions)) {
-		groups = append(groups, c.split(partitions[key])...)
-	}
-	return groups
-}
 
 // isSmall reports whether a file is worth merging for its size. Merged files rarely reach the target, because their
 // sources come whole and compress better together. Without a margin, each call would rewrite them to add a few rows.
@@ -81,24 +94,21 @@ func (c *compactor) isSmall(f *action.Add) bool {
 const fullTag = "deltaskip.full"
 
 // isUnclustered reports whether a file has yet to be sorted by the clustering columns.
-func (c *compactor) isUnclustered(f *action.Add) bool {
-	_, sorted := spanOf(f, c.order)
-	return len(c.sortedBy) > 0 && !sorted
-}
+func (c *compactor) isUnclustered(f *file) bool { return len(c.sortedBy) > 0 && !f.sorted }
 
 // worthClustering reports whether files are sorted even if they don't get fewer. One small file would keep its range.
-func (c *compactor) worthClustering(files []*action.Add) bool {
-	return slices.ContainsFunc(files, c.isUnclustered) && (len(files) > 1 || !c.isSmall(files[0]))
+func (c *compactor) worthClustering(files []*file) bool {
+	return slices.ContainsFunc(files, c.isUnclustered) && (len(files) > 1 || !files[0].small)
 }
 
-// split splits the files of a partition into groups that are worth merging.
-func (c *compactor) split(files []*action.Add) (groups []*group) {
+// split splits the files of a partition into groups that are worth merging. They have old files before new ones.
+func (c *compactor) split(files []*file) (groups []*group) {
 	slices.SortFunc(files, byAge)
 	most := c.o.TargetBytes
 	if len(c.sortedBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
 		most = max(most, c.o.CommitBytes/int64(c.o.Workers))
 	}
-	var sources []*action.Add
+	var sources []*file
 	var live int64
 	finish := func() {
 		after := int((live + c.o.TargetBytes - 1) / c.o.TargetBytes)
@@ -108,8 +118,8 @@ func (c *compactor) split(files []*action.Add) (groups []*group) {
 		sources, live = nil, 0
 	}
 	for _, f := range files {
-		size := liveBytes(f)
-		if live+size > most && len(sources) > 0 {
+		size := f.bytes()
+		if live+size > most && len(sources) > 0 || len(sources) == c.mostFiles {
 			finish()
 		}
 		sources = append(sources, f)
@@ -119,45 +129,10 @@ func (c *compactor) split(files []*action.Add) (groups []*group) {
 	return groups
 }
 
-func byAge(a, b *action.Add) int {
-	return cmp.Or(cmp.Compare(a.ModificationTime, b.ModificationTime), cmp.Compare(a.Path, b.Path))
-}
-
 // worthPurging reports whether a file is written again without its deleted rows, whatever its size. A
 // compaction doesn't purge its own files, because writers would never let it end.
-func (c *compactor) worthPurging(f *action.Add) bool {
-	return !c.made[f.Path] && (deletedShare(f) > maxDeleted || c.o.Purge && deletedRows(f) > 0)
-}
-
-// liveBytes estimates the size of a file without its deleted rows.
-func liveBytes(f *action.Add) int64 { return max(int64(float64(f.Size)*(1-deletedShare(f))), 0) }
-
-func deletedRows(f *action.Add) int64 {
-	if f.DeletionVector == nil {
-		return 0
-	}
-	return f.DeletionVector.Cardinality
-}
-
-func deletedShare(f *action.Add) float64 {
-	n, ok := colstats.Statistics(f.Stats).NumRecords()
-	if !ok || n <= 0 {
-		return 0
-	}
-	return float64(deletedRows(f)) / float64(n)
-}
-
-// partitionKey is equal for files whose partition values are written the same.
-func partitionKey(f *action.Add) string {
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(f.PartitionValues)) {
-		fmt.Fprintf(&b, "%q=", name)
-		if v := f.PartitionValues[name]; v != nil {
-			fmt.Fprintf(&b, "%q", *v)
-		}
-		b.WriteByte(',')
-	}
-	return b.String()
+func (c *compactor) worthPurging(f *file) bool {
+	return (f.deletedShare() > maxDeleted || c.o.Purge && f.deleted > 0) && !c.made[f.Path]
 }
 
 // bytesOf parses a size such as 104857600 or 100mb. It returns 0 if the text is no size.

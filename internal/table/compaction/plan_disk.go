@@ -16,7 +16,8 @@ const (
 	// stepBytes is what the unsorted files of one step put there.
 	stepBytes = 256 << 20
 	// maxSteps is the most steps that are worth taking. They write a row several times, and Compact writes it once.
-	maxSteps = 64
+	maxSteps         = 64
+	maxUnsortedBytes = maxSteps * stepBytes
 )
 
 var errNeedsCompact = errors.New("compaction: some files are too large or too many to sort in the background, so " +
@@ -35,7 +36,7 @@ func spillBytes(files ...*file) int64 { return bytesIn(files) + 2*trailBytes(fil
 // trailBytes returns the size of the trail for moving the rows of some files once.
 func trailBytes(files []*file) (bytes int64) {
 	for _, f := range files {
-		bytes += min(f.rows, 1<<rowBits) * placeBytes
+		bytes += min(f.rows(), 1<<rowBits) * placeBytes
 	}
 	return bytes
 }
@@ -62,7 +63,7 @@ func (t *tree) planAutomatic() *group {
 
 // withoutOversized returns the unsorted files that automatic compaction takes on.
 func (t *tree) withoutOversized(unsorted []*file) []*file {
-	tooMany := spillBytes(unsorted...) > maxSteps*stepBytes
+	tooMany := spillBytes(unsorted...) > maxUnsortedBytes
 	oversized, others := divide(unsorted, func(f *file) bool {
 		return tooMany && t.worthSorting(f) || spillBytes(f) > autoDiskBytes/2 // the other half is for its group
 	})
@@ -72,27 +73,46 @@ func (t *tree) withoutOversized(unsorted []*file) []*file {
 	return others
 }
 
+// hasEnoughUnsorted reports whether a census can do without a file, because the partition's other files show that
+// withoutOversized leaves it alone. A table of another engine may have millions of such files. The margin lets some
+// files go before the census has to read the table again. p may be nil.
+func (c *compactor) hasEnoughUnsorted(p *partition, f *file) bool {
+	return c.automatic && c.byKey && p != nil && p.unsortedBytes > maxUnsortedBytes/4*5 && c.worthSorting(f)
+}
+
+// needsUnsorted reports whether a partition has lost so many files that those which it lacks may be sorted after all.
+func needsUnsorted(p *partition) bool { return p.unsortedBytes <= maxUnsortedBytes }
+
+// unsortedBytes returns what a file counts toward maxUnsortedBytes. The cap keeps a wrong size from overflowing a sum.
+func unsortedBytes(f *file) int64 {
+	if f.sorted {
+		return 0
+	}
+	return min(spillBytes(f), 2*maxUnsortedBytes)
+}
+
 // firstStep returns the smallest unsorted files that fill a step, or nil if all together don't.
 func (t *tree) firstStep(unsorted []*file) *group {
 	unsorted = slices.SortedStableFunc(slices.Values(unsorted), func(a, b *file) int {
-		return cmp.Compare(a.bytes, b.bytes)
+		return cmp.Compare(a.bytes(), b.bytes())
 	})
 	var bytes int64
 	for i, f := range unsorted {
 		bytes += spillBytes(f)
-		if bytes > stepBytes {
+		if bytes > stepBytes || i+1 == t.mostFiles {
 			return groupOf(unsorted[:i+1])
 		}
 	}
 	return nil
 }
 
-// largestFitting returns the last of n ever larger groups that fits into the temporary folder, or nil if none does.
+// largestFitting returns the last of n ever larger groups that fits into a commit and into the temporary folder, or
+// nil if none does.
 func (t *tree) largestFitting(n int, candidate func(i int) *group) *group {
 	if n == 0 {
 		return nil
 	}
-	fits := func(g *group) bool { return diskBytes(t.filesOf(g), autoMemory) <= autoDiskBytes }
+	fits := func(g *group) bool { return g.Files <= t.mostFiles && diskBytes(g.files, autoMemory) <= autoDiskBytes }
 	if g := candidate(n - 1); fits(g) {
 		return g
 	}

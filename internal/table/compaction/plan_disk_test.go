@@ -28,7 +28,7 @@ const (
 )
 
 func newModel() *model {
-	c := &compactor{table: live.NewTable(nil, rows.Source{}, nil, nil), automatic: true, order: "order"}
+	c := &compactor{table: live.NewTable(nil, rows.Source{}, nil, nil), automatic: true, byKey: true, order: "order"}
 	c.o = Options{TargetBytes: 64 << 20, MemoryBytes: autoMemory, Workers: 4, CommitBytes: 4 << 30}
 	return &model{compactor: c, random: rand.New(rand.NewPCG(1, 2)), keys: map[*action.Add][]string{}}
 }
@@ -86,11 +86,11 @@ func (m *model) sort(g *group) {
 func (m *model) settle(t *testing.T) (most int64) {
 	t.Helper()
 	for range 5000 {
-		groups := m.planSorted(m.files)
+		groups := m.planOf(m.files...)
 		if len(groups) == 0 {
 			return most
 		}
-		most = max(most, diskBytes(m.filesOf(groups[0]), autoMemory))
+		most = max(most, diskBytes(groups[0].files, autoMemory))
 		m.sort(groups[0])
 	}
 	t.Fatal("the compaction never ends")
@@ -122,7 +122,7 @@ func TestAutomaticSortTakesUnsortedFilesInSteps(t *testing.T) {
 			if c.needsCompact {
 				return
 			}
-			files := m.filesOf(newGroup(m.files...))
+			files := m.groupOfAdds(m.files...).files
 			large, recent := heaviestRun(files)
 			t.Logf("%d MiB on the disk, each row written %.1f times, %d large files, %d recent ones in %d runs",
 				most>>20, float64(m.written)/float64(bytesIn(files)), len(large), len(recent), len(runsOf(recent)))
@@ -145,8 +145,8 @@ func TestAutomaticRewriteShrinksOnlyIfItMust(t *testing.T) {
 		for range 3 {
 			m.addRun(m.newKeys(keys / 12))
 		}
-		g := m.planSorted(m.files)[0]
-		disk := diskBytes(m.filesOf(g), autoMemory)
+		g := m.planOf(m.files...)[0]
+		disk := diskBytes(g.files, autoMemory)
 		if (g.Files == len(m.files)) != whole || disk > autoDiskBytes {
 			t.Errorf("%d keys: %d of %d files put %d bytes on the disk", keys, g.Files, len(m.files), disk)
 		}
@@ -173,12 +173,12 @@ func TestRunsTooLargeToMergeAskForCompact(t *testing.T) {
 func TestPartitionsShareTheDisk(t *testing.T) {
 	m := newModel()
 	m.sortedBy = append(m.sortedBy, nil)
-	m.byKey = true
+	m.mostFiles = commitFiles(nil)
 	var groups []*group
 	for range 10 {
-		groups = append(groups, newGroup(m.add(m.newKeys(stepBytes/keyBytes))))
+		groups = append(groups, m.groupOfAdds(m.add(m.newKeys(stepBytes/keyBytes))))
 	}
-	if n := m.inOneCommit(groups); n < 2 || int64(n)*spillBytes(m.filesOf(groups[0])...) > autoDiskBytes {
+	if n := m.inOneCommit(groups); n < 2 || int64(n)*spillBytes(groups[0].files...) > autoDiskBytes {
 		t.Errorf("%d groups are sorted for one commit", n)
 	}
 }
@@ -186,7 +186,7 @@ func TestPartitionsShareTheDisk(t *testing.T) {
 func TestSmallMergesLeaveTheCachesTheirMemory(t *testing.T) {
 	c := &compactor{o: Options{MemoryBytes: autoMemory}}
 	memoryFor := func(size int64) int64 {
-		return c.memoryFor([]*group{newGroup(&action.Add{Size: size}, &action.Add{Size: size})})
+		return c.memoryFor([]*group{c.groupOfAdds(&action.Add{Size: size}, &action.Add{Size: size})})
 	}
 	small, large := memoryFor(10<<10), memoryFor(1<<61)
 	if small < 20<<10 || small > 1<<20 || large != autoMemory {

@@ -2,13 +2,9 @@ package compaction
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"sort"
 	"strings"
-
-	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 )
 
 // The files of a partition with a declared key form a log-structured merge tree:
@@ -19,37 +15,6 @@ import (
 // Recent files are merged with each other. A large file is rewritten together with the recent files that overlap it. It
 // takes their rows of its region, and their other rows become one recent file again. The log doesn't say which file is
 // which: the large files are those that follow each other and have the most rows.
-
-// A file is a data file as the plan sees it.
-type file struct {
-	*action.Add
-	span
-	sorted      bool  // otherwise the span is unknown
-	rows, bytes int64 // without deleted rows
-}
-
-func (c *compactor) fileOf(add *action.Add) *file {
-	f := &file{Add: add, bytes: liveBytes(add)}
-	f.span, f.sorted = spanOf(add, c.order)
-	rows, _ := colstats.Statistics(add.Stats).NumRecords()
-	f.rows = max(rows-deletedRows(add), 0)
-	return f
-}
-
-func (c *compactor) filesOf(g *group) []*file {
-	files := make([]*file, len(g.sources))
-	for i, add := range g.sources {
-		files[i] = c.fileOf(add)
-	}
-	return files
-}
-
-func bytesIn(files []*file) (bytes int64) {
-	for _, f := range files {
-		bytes += f.bytes
-	}
-	return bytes
-}
 
 // runsOf divides sorted files into as few runs as possible. The files of a run follow each other.
 func runsOf(files []*file) (runs [][]*file) {
@@ -67,33 +32,10 @@ func runsOf(files []*file) (runs [][]*file) {
 	return runs
 }
 
-// heaviestRun returns the run with the most bytes among sorted files, and the other files.
-func heaviestRun(files []*file) (run, others []*file) {
-	files = slices.SortedStableFunc(slices.Values(files), func(a, b *file) int {
-		return cmp.Or(strings.Compare(a.last, b.last), strings.Compare(a.first, b.first))
-	})
-	before := make([]int, len(files))   // how many files precede each
-	best := make([]int64, len(files)+1) // the bytes of the heaviest run among the first files
-	for i, f := range files {
-		before[i] = sort.Search(i, func(k int) bool { return !files[k].precedes(f.span) })
-		best[i+1] = max(best[i], best[before[i]]+f.bytes+1)
-	}
-	for i := len(files) - 1; i >= 0; {
-		if best[i+1] == best[i] {
-			others = append(others, files[i])
-			i--
-			continue
-		}
-		run = append(run, files[i])
-		others = append(others, files[before[i]:i]...)
-		i = before[i] - 1
-	}
-	slices.Reverse(run)
-	return run, others
-}
-
 // isLarge reports whether a file may be one of the large ones. New ones have half of the target size or more.
-func (c *compactor) isLarge(f *file) bool { return f.sorted && f.Size >= c.o.TargetBytes/8*3 }
+func (c *compactor) isLarge(f *file) bool {
+	return c.byKey && f.sorted && f.size >= c.o.TargetBytes/8*3
+}
 
 // A tree has the files of a partition.
 type tree struct {
@@ -101,42 +43,44 @@ type tree struct {
 	large  []*file // in the order of the key
 	recent []*file
 
+	mayBeWorn bool // otherwise no large file is worn out
 	oversized bool // a group that was due didn't fit into the temporary folder
 }
 
-// planSorted chooses at most one group in each partition of a table with a declared key.
-func (c *compactor) planSorted(files []*action.Add) (groups []*group) {
-	partitions := map[string][]*file{}
-	for _, add := range files {
-		key := partitionKey(add)
-		partitions[key] = append(partitions[key], c.fileOf(add))
+// planSorted plans a partition of a table with a declared key. That gives one group at most, unless one commit can't
+// take its files.
+func (c *compactor) planSorted(p *partition) []*group {
+	t := c.treeOf(p)
+	if !c.automatic {
+		return t.planCalledInParts()
 	}
-	for _, key := range slices.Sorted(maps.Keys(partitions)) {
-		large, small := divide(partitions[key], c.isLarge)
-		t := &tree{compactor: c}
-		t.large, t.recent = heaviestRun(large)
-		t.recent = append(t.recent, small...)
-		plan := t.planCalled
-		if c.automatic {
-			plan = t.planAutomatic
-		}
-		if g := plan(); g != nil {
-			groups = append(groups, g)
-		}
+	if g := t.planAutomatic(); g != nil {
+		return []*group{g}
 	}
-	return groups
+	return nil
 }
 
-// divide returns the files for which a function is true, and the others.
-func divide(files []*file, chosen func(*file) bool) (yes, no []*file) {
-	for _, f := range files {
-		if chosen(f) {
-			yes = append(yes, f)
-		} else {
-			no = append(no, f)
-		}
+func (c *compactor) treeOf(p *partition) *tree {
+	t := &tree{compactor: c}
+	if p.large != nil {
+		p.large.arrange(c.wear)
 	}
-	return yes, no
+	small := slices.Clone(p.files)
+	switch {
+	case p.large == nil || c.lightOnly: // large files are heavy
+		small = c.available(p, small)
+	case c.excluded.concerns(p.key):
+		var large []*file
+		large, small = divide(c.available(p, p.all()), c.isLarge)
+		t.large, t.recent = heaviestRun(large)
+		t.mayBeWorn = true
+	default:
+		t.large = p.large.run
+		t.recent = slices.Clone(p.large.others)
+		t.mayBeWorn = p.large.worn
+	}
+	t.recent = append(t.recent, small...)
+	return t
 }
 
 // A recent file is merged into the large files below it as soon as these are at most so many times as large.
@@ -150,10 +94,8 @@ const (
 // planCalled brings a partition into shape, in up to three rounds: it ends with one sorted run of recent rows, which is
 // small beside the large files.
 func (t *tree) planCalled() *group {
-	chosen := map[*file]bool{}
-	for _, f := range t.large {
-		chosen[f] = t.worthPurging(f.Add)
-	}
+	purged, _ := divide(t.large, t.worthPurging)
+	chosen := setOf(purged)
 	for _, f := range t.recent {
 		for _, below := range t.outgrown(f, calledRatio) {
 			chosen[below] = true
@@ -162,20 +104,64 @@ func (t *tree) planCalled() *group {
 	if g := t.rewrite(chosen); g != nil {
 		return g
 	}
-	_, small := divide(t.recent, t.isLarge)
-	untidy := func(f *file) bool { return !f.sorted || t.worthPurging(f.Add) }
-	if len(small) > 1 || slices.ContainsFunc(t.recent, untidy) || len(runsOf(t.recent)) > 1 {
+	if t.areUntidy(t.recent) {
 		return groupOf(t.recent)
 	}
 	return nil
 }
 
+// areUntidy reports whether recent files should become one run.
+func (t *tree) areUntidy(recent []*file) bool {
+	_, small := divide(recent, t.isLarge)
+	untidy := func(f *file) bool { return !f.sorted || t.worthPurging(f) }
+	return len(small) > 1 || slices.ContainsFunc(recent, untidy) || len(runsOf(recent)) > 1
+}
+
+// planCalledInParts is planCalled with groups that fit into a commit. If the files are too many, it sorts the recent
+// ones in parts, and purges the large ones in parts. Later rounds then have fewer files to bring together.
+func (t *tree) planCalledInParts() (groups []*group) {
+	g := t.planCalled()
+	if g == nil {
+		return nil
+	}
+	if g.Files <= t.mostFiles {
+		return []*group{g}
+	}
+	for recent := range slices.Chunk(slices.SortedFunc(slices.Values(t.recent), byAge), t.mostFiles) {
+		if t.areUntidy(recent) {
+			groups = append(groups, newGroup(recent...))
+		}
+	}
+	t.recent = nil
+	purged, _ := divide(t.large, t.worthPurging)
+	for large := range slices.Chunk(purged, t.mostFiles) {
+		groups = append(groups, t.rewrite(setOf(large)))
+	}
+	return groups
+}
+
+func setOf(files []*file) map[*file]bool {
+	set := make(map[*file]bool, len(files))
+	for _, f := range files {
+		set[f] = true
+	}
+	return set
+}
+
 // outgrown returns the large files below a sorted recent one, unless they are more than ratio times as large.
 func (t *tree) outgrown(f *file, ratio int64) []*file {
-	if below := t.below(f); f.sorted && f.bytes*ratio >= bytesIn(below) {
-		return below
+	if !f.sorted {
+		return nil
 	}
-	return nil
+	below := t.below(f)
+	room := f.bytes() * ratio
+	for _, large := range below {
+		room -= large.bytes()
+		if room < 0 { // a poll must not walk all large files
+			return nil
+		}
+	}
+	return below
 }
 
 // below returns the large files that a recent one may overlap.
@@ -207,7 +193,7 @@ func (t *tree) rewrite(chosen map[*file]bool) *group {
 	for _, f := range above {
 		below := t.below(f)
 		for _, large := range below {
-			incoming[large] += f.rows / int64(len(below))
+			incoming[large] += f.rows() / int64(len(below))
 		}
 	}
 	g := groupOf(append(large, above...))
@@ -220,7 +206,7 @@ func (t *tree) rewrite(chosen map[*file]bool) *group {
 		}
 		r := &g.regions[len(g.regions)-1]
 		r.end = t.endOf(i)
-		r.rows += f.rows + incoming[f]
+		r.rows += f.rows() + incoming[f]
 	}
 	return g
 }
@@ -243,18 +229,8 @@ func (t *tree) endOf(i int) string {
 
 func successor(bound string) string { return bound + "\x00" }
 
-func addsOf(files []*file) []*action.Add {
-	adds := make([]*action.Add, len(files))
-	for i, f := range files {
-		adds[i] = f.Add
-	}
-	return adds
-}
-
 func groupOf(files []*file) *group {
-	adds := addsOf(files)
-	slices.SortFunc(adds, byAge)
-	return newGroup(adds...)
+	return newGroup(slices.SortedFunc(slices.Values(files), byAge)...)
 }
 
 // rewriteDue returns the group of the large files that are worn out or outgrown, or nil if there is none.
@@ -266,13 +242,7 @@ func (t *tree) rewriteDue() *group {
 		}
 		due = t.outgrown(f, automaticRatio)
 	}
-	return t.largestFitting(len(due), func(last int) *group {
-		chosen := map[*file]bool{}
-		for _, f := range due[:last+1] {
-			chosen[f] = true
-		}
-		return t.rewrite(chosen)
-	})
+	return t.largestFitting(len(due), func(last int) *group { return t.rewrite(setOf(due[:last+1])) })
 }
 
 const (
@@ -285,20 +255,24 @@ const (
 
 // worn returns the large files to rewrite because of their deletion vectors, the worst first.
 func (t *tree) worn() (worn []*file) {
+	if !t.mayBeWorn {
+		return nil
+	}
 	wear := map[*file]float64{}
-	for _, f := range t.large {
-		wear[f] = t.wear(f.Add)
+	wearing, _ := divide(t.large, func(f *file) bool { return t.wear(f) >= earlyWear })
+	for _, f := range wearing {
+		wear[f] = t.wear(f)
 	}
 	chosen := map[*file]bool{}
 	var bytes int64
 	worst := func(a, b *file) int { return cmp.Compare(wear[b], wear[a]) }
-	for i, f := range slices.SortedStableFunc(slices.Values(t.large), worst) {
-		if i == 0 && wear[f] < 1 || i > 0 && (wear[f] < earlyWear || bytes >= rewriteRatio*bytesIn(t.above(chosen))) {
+	for i, f := range slices.SortedStableFunc(slices.Values(wearing), worst) {
+		if i == 0 && wear[f] < 1 || i > 0 && bytes >= rewriteRatio*bytesIn(t.above(chosen)) {
 			break
 		}
 		chosen[f] = true
 		worn = append(worn, f)
-		bytes += f.bytes
+		bytes += f.bytes()
 	}
 	return worn
 }
@@ -311,7 +285,7 @@ const (
 )
 
 func (c *compactor) worthSorting(f *file) bool {
-	return !f.sorted && f.Size >= max(c.o.TargetBytes/unsortedShare, smallestTier)
+	return !f.sorted && f.size >= max(c.o.TargetBytes/unsortedShare, smallestTier)
 }
 
 // mergeRecent merges the smallest runs of recent rows if they are many, and the largest of them is no larger than the
@@ -323,7 +297,7 @@ func (t *tree) mergeRecent() *group {
 		runs = append(runs, []*file{f})
 	}
 	slices.SortStableFunc(runs, func(a, b []*file) int { return cmp.Compare(bytesIn(a), bytesIn(b)) })
-	due := func(f *file) bool { return t.worthSorting(f) || t.wear(f.Add) >= 1 }
+	due := func(f *file) bool { return t.worthSorting(f) || t.wear(f) >= 1 }
 	var counts []int // of the smallest runs, for which merging pays off
 	var smaller int64
 	for i, run := range runs {

@@ -50,7 +50,7 @@ func TestPlan(t *testing.T) {
 			}
 		}
 		var got []string
-		for _, g := range c.plan(tt.files) {
+		for _, g := range c.planOf(tt.files...) {
 			var sizes []string
 			for _, f := range g.sources {
 				sizes = append(sizes, f.Path)

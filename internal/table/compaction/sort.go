@@ -30,6 +30,7 @@ type sorter struct {
 	ctx    context.Context
 	mem    memory.Allocator
 	g      *group
+	adds   map[*file]*action.Add // of the group's sources
 	moves  *moves
 	memory int64 // bytes
 
@@ -94,8 +95,14 @@ var errUnsorted = errors.New("the rows of a sorted file are not in the order of 
 // sort is like merge, but sorts the rows. It takes about the given memory.
 func (c *compactor) sort(ctx context.Context, g *group, memory int64) error {
 	s := &sorter{compactor: c, ctx: ctx, mem: c.o.Files.Allocator, g: g, memory: memory, pending: g.sources}
-	runs, others := chooseRuns(c.filesOf(g), memory)
-	err := s.sort(runs, addsOf(others))
+	var files []*file
+	files, s.adds = c.filesOf(g)
+	runs, others := chooseRuns(files, memory)
+	var unsorted []*action.Add
+	for _, f := range others {
+		unsorted = append(unsorted, s.adds[f])
+	}
+	err := s.sort(runs, unsorted)
 	if errors.Is(err, errUnsorted) {
 		c.discard(ctx, []*group{g})
 		c.closeMoves(g)
@@ -107,7 +114,7 @@ func (c *compactor) sort(ctx context.Context, g *group, memory int64) error {
 // chooseRuns divides files into the runs that can be read together in the given memory, and files that have to be
 // sorted.
 func chooseRuns(files []*file, memory int64) (runs [][]*file, others []*file) {
-	sorted, others := divide(files, func(f *file) bool { return f.sorted && f.Size > memory/runShare })
+	sorted, others := divide(files, func(f *file) bool { return f.sorted && f.size > memory/runShare })
 	runs = runsOf(sorted)
 	slices.SortStableFunc(runs, func(a, b []*file) int { return cmp.Compare(bytesIn(b), bytesIn(a)) })
 	most := int(min(max(memory/2/sourceRunBytes, 2), int64(len(runs))))

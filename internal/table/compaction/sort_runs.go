@@ -42,16 +42,16 @@ const (
 func (s *sorter) runOfSources(files []*file) *sortedRun {
 	r := &sortedRun{}
 	for _, f := range files {
-		r.rows += f.rows
+		r.rows += f.rows()
 	}
 	r.batches = func(yield func(stageBatch, error) bool) {
 		for _, f := range files {
-			deleted, err := s.vectorOf(s.ctx, f.Add)
+			deleted, err := s.vectorOf(s.ctx, s.adds[f])
 			if err != nil {
 				yield(stageBatch{}, err)
 				return
 			}
-			for b, err := range s.readSource(input{f.Add, s.table.Source, deleted}) {
+			for b, err := range s.readSource(input{s.adds[f], s.table.Source, deleted}) {
 				if !yield(b, err) {
 					return
 				}

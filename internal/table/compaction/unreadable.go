@@ -3,13 +3,13 @@ package compaction
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -42,16 +42,9 @@ func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
 	}
 	for _, p := range probes {
 		const text = "%s is unreadable, and is left out for now: restore it, or let this user read it: %w"
-		c.excluded.add(subject{path: p.path}, 0, errtext.Errorf(text, p.path, p.failure))
+		c.excluded.add(subject{partition: g.partition, path: fileindex.PathHash(p.path)}, 0, errtext.Errorf(text, p.path, p.failure))
 	}
 	return len(probes) > 0
-}
-
-// noteNewest remembers the table's newest file, which is the least likely to be archived.
-func (c *compactor) noteNewest(files []*action.Add) {
-	if len(files) > 0 {
-		c.newest = slices.MaxFunc(files, byAge)
-	}
 }
 
 // isServed reports whether the store responds to a read of a file. It bypasses the caches.

@@ -1,0 +1,145 @@
+package compaction
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+)
+
+// updateCensus brings the census up to the version of the listing.
+func (c *compactor) updateCensus(ctx context.Context) error {
+	c.openCensus()
+	defer c.chargeCensus()
+	s := c.census
+	u := &update{compactor: c}
+	err := c.listing.Follow(ctx, &s.cursor, u)
+	if err == nil && slices.ContainsFunc(u.thinned, needsUnsorted) {
+		s.cursor = fileindex.Cursor{}
+		err = c.listing.Follow(ctx, &s.cursor, u)
+		for _, p := range u.thinned { // a full index tells of its overflow last, so a third count would be no better
+			p.lacksUnsorted = !needsUnsorted(p)
+		}
+	}
+	if err == nil && c.part.newest == nil && s.newest != nil {
+		c.part.newest = new(s.newest.ModificationTime)
+	}
+	return err
+}
+
+// openCensus begins a new census, unless there is one for the same job.
+func (c *compactor) openCensus() {
+	if c.census == nil && c.lasting {
+		c.census, _ = c.listing.Kept().(*census)
+	}
+	if s := c.census; s != nil && s.part == c.part && s.rules == c.rules() {
+		return
+	}
+	c.census = &census{rules: c.rules(), part: c.part, limit: censusBytes(c.table.Cache.Work())}
+	if c.lasting && c.part.isLast() && c.part.newest != nil { // the table has to be read anyway
+		*c.part = part{}
+	}
+}
+
+// chargeCensus makes the census count against the table's memory. One that outlasts its compaction is left to the
+// index, so that an idle or closed table frees both together.
+func (c *compactor) chargeCensus() {
+	if c.lasting {
+		c.listing.Keep(c.census, c.census.bytes)
+		return
+	}
+	c.censusLease.Release()
+	c.censusLease = c.table.Cache.Work().Charge(c.census.bytes)
+}
+
+// An update passes the changes of the table on to a census. It implements [fileindex.Follower].
+type update struct {
+	*compactor
+	selective bool         // it reads all files, or too many: only those of the part count
+	thinned   []*partition // which lack unsorted files, and have lost one of the others
+}
+
+func (u *update) Reset() {
+	u.census.clear()
+	u.selective = true
+	u.thinned = nil
+}
+
+func (u *update) Remove(key uint64) {
+	f := u.census.files[key]
+	if f == nil {
+		return
+	}
+	u.census.drop(f, u.isLarge(f))
+	if f.partition.lacksUnsorted && !f.sorted {
+		u.thinned = append(u.thinned, f.partition)
+	}
+}
+
+// NeedsRecords keeps a checkpoint's statistics from being read for files whose rows no rule counts.
+func (u *update) NeedsRecords(add *action.Add) bool {
+	if !u.byKey && add.DeletionVector == nil || u.clusteredByOthers(add) {
+		return false
+	}
+	f := u.fileOf(add)
+	return !u.hasEnoughUnsorted(u.census.partitions[partitionKey(add.PartitionValues)], &f)
+}
+
+func (u *update) Add(add *action.Add, ref fileindex.Ref) {
+	s := u.census
+	u.Remove(ref.File)
+	if s.newest == nil || add.ModificationTime >= s.newest.ModificationTime {
+		s.newest = add
+	}
+	f := u.fileOf(add)
+	f.Ref = ref
+	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
+		return
+	}
+	key := partitionKey(add.PartitionValues)
+	if !u.belongs(key, &f) {
+		return
+	}
+	if p := s.partitions[key]; u.hasEnoughUnsorted(p, &f) {
+		p.lacksUnsorted = true
+		return
+	}
+	kept := new(f)
+	kept.partition = s.partition(key)
+	// Paths only order files of the same age, so they aren't worth much memory.
+	if s.bytes < s.limit/pathShare {
+		kept.keepPath(add.Path)
+	}
+	s.put(kept, u.isLarge(kept))
+	if u.isLarge(kept) && u.wear(kept) >= 1 {
+		kept.partition.large.worn = true
+	}
+	if s.bytes > s.limit {
+		u.shrinkPart()
+		u.selective = true
+	}
+}
+
+// pathShare is the share of its limit, as a divisor, up to which a census keeps all paths.
+const pathShare = 16
+
+// mayChoose reports whether a plan has to know a file.
+func (c *compactor) mayChoose(f *file) bool {
+	switch {
+	case c.byKey:
+		return true
+	case c.automatic:
+		return c.wear(f) >= 1 || c.hasTier(f)
+	}
+	return f.small || c.worthPurging(f) || c.isUnclustered(f)
+}
+
+// belongs reports whether a file is the job of this compaction, and of its current part. Automatic compaction takes
+// new files in any part, because they would pile up.
+func (u *update) belongs(partition string, f *file) bool {
+	if u.automatic {
+		return !u.selective || u.part.has(partition, f)
+	}
+	return u.part.has(partition, f) && (!u.part.isLater(f) || u.made[f.Path])
+}

@@ -1,0 +1,150 @@
+package compaction
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unsafe"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+)
+
+// A file is a data file as a plan sees it. It takes about a tenth of the memory of its add.
+type file struct {
+	fileindex.Ref
+	size, modified   int64
+	records, deleted int64 // records is 0 if it is unknown, or if no rule needs it
+	partition        *partition
+	*details
+
+	marked bool // it has a deletion vector
+	sorted bool // otherwise the span is unknown
+	small  bool // see isSmall
+	gone   bool // it has left the census
+}
+
+// details are the texts of a file. Most files of a large table need none.
+type details struct {
+	path string // set at least for a file with a deletion vector
+	span
+}
+
+var noDetails = &details{}
+
+// fileOf returns a file without its Ref and its partition. It keeps no memory of the add.
+func (c *compactor) fileOf(add *action.Add) file {
+	f := file{size: add.Size, modified: add.ModificationTime, deleted: deletedRows(add), details: noDetails}
+	f.marked = add.DeletionVector != nil
+	f.small = c.isSmall(add)
+	f.records, _ = colstats.Statistics(add.Stats).NumRecords()
+	if s, sorted := spanOf(add, c.order); sorted {
+		f.sorted = true
+		f.details = &details{span: s}
+	}
+	if f.marked {
+		f.keepPath(add.Path)
+	}
+	return f
+}
+
+func (f *file) keepPath(path string) {
+	if f.path == "" {
+		f.details = &details{path: strings.Clone(path), span: f.span}
+	}
+}
+
+// memory returns about what a file takes in a census.
+func (f *file) memory() int64 {
+	const entries = 40 // in a list and in a map
+	bytes := int(unsafe.Sizeof(*f)) + entries
+	if f.details != noDetails {
+		bytes += int(unsafe.Sizeof(*f.details)) + len(f.path) + len(f.first) + len(f.last)
+	}
+	return int64(bytes)
+}
+
+// rows returns the number of rows without the deleted ones.
+func (f *file) rows() int64 { return max(f.records-f.deleted, 0) }
+
+// bytes estimates the size without the deleted rows.
+func (f *file) bytes() int64 { return max(int64(float64(f.size)*(1-f.deletedShare())), 0) }
+
+func (f *file) deletedShare() float64 {
+	if f.records <= 0 {
+		return 0
+	}
+	return float64(f.deleted) / float64(f.records)
+}
+
+func deletedRows(add *action.Add) int64 {
+	if add.DeletionVector == nil {
+		return 0
+	}
+	return add.DeletionVector.Cardinality
+}
+
+func bytesIn(files []*file) (bytes int64) {
+	for _, f := range files {
+		bytes += f.bytes()
+	}
+	return bytes
+}
+
+// divide returns the files for which a function is true, and the others.
+func divide(files []*file, chosen func(*file) bool) (yes, no []*file) {
+	for _, f := range files {
+		if chosen(f) {
+			yes = append(yes, f)
+		} else {
+			no = append(no, f)
+		}
+	}
+	return yes, no
+}
+
+// byAge orders files of the same age by their paths, as far as the census has kept them.
+func byAge(a, b *file) int {
+	if a.modified != b.modified {
+		return cmp.Compare(a.modified, b.modified)
+	}
+	return strings.Compare(a.path, b.path)
+}
+
+// partitionKey is equal for files whose partition values are written the same.
+func partitionKey(values map[string]*string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	var key []byte
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		key = append(strconv.AppendQuote(key, name), '=')
+		if v := values[name]; v != nil {
+			key = strconv.AppendQuote(key, *v)
+		}
+		key = append(key, ',')
+	}
+	return string(key)
+}
+
+// partitionValues undoes partitionKey. A map takes ten times the memory of its key, so partitions keep none.
+func partitionValues(key string) map[string]*string {
+	next := func() *string {
+		quoted, _ := strconv.QuotedPrefix(key)
+		key = key[len(quoted)+1:] // with the separator
+		text, err := strconv.Unquote(quoted)
+		if err != nil { // a NULL has no text
+			return nil
+		}
+		return &text
+	}
+	values := map[string]*string{}
+	for key != "" {
+		name := *next()
+		values[name] = next()
+	}
+	return values
+}

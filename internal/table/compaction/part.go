@@ -1,0 +1,113 @@
+package compaction
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+)
+
+// Two limits bound the memory of a compaction, however many files it has to merge: that of its census, and that of the
+// files in one commit. They are variables, so that tests can lower them.
+var (
+	// censusBytes gives a census a quarter of the table's memory, which by default holds a million files.
+	censusBytes = func(w *budget.Work) int64 { return 2 * w.Share() }
+
+	// commitFiles returns how many files a commit may merge. Each takes its whole add, its remove, and their text.
+	commitFiles = func(w *budget.Work) int {
+		const (
+			fileBytes = 4 << 10
+			least     = 8 << 10 // so many are nearly always a whole partition, whatever the memory
+		)
+		return int(min(max(w.Spare()/fileBytes, least), math.MaxInt32))
+	}
+)
+
+// A part says which files a census has. If the files that matter don't fit, a compaction works through them in parts,
+// ordered by partition and age, and reads the table's columns once for each. The zero part has all files.
+type part struct {
+	from, to *position // to isn't included. nil means no bound
+	newest   *int64    // the age of the newest file at the first count; nil before it
+}
+
+// A position is the place of a file among all files.
+type position struct {
+	partition string
+	modified  int64
+	path      uint64
+}
+
+func positionOf(partition string, f *file) position { return position{partition, f.modified, f.Path} }
+
+func (p position) compare(other position) int {
+	return cmp.Or(
+		cmp.Compare(p.partition, other.partition),
+		cmp.Compare(p.modified, other.modified),
+		cmp.Compare(p.path, other.path),
+	)
+}
+
+func (p *part) has(partition string, f *file) bool {
+	at := positionOf(partition, f)
+	return (p.from == nil || at.compare(*p.from) >= 0) && (p.to == nil || at.compare(*p.to) < 0)
+}
+
+// isLater reports whether a file has arrived after the first count. A job that took those might never end.
+func (p *part) isLater(f *file) bool { return p.newest != nil && f.modified > *p.newest }
+
+// hasBacklog reports whether a group has a file that the part had from its start.
+func (p *part) hasBacklog(g *group) bool {
+	return slices.ContainsFunc(g.files, func(f *file) bool { return !p.isLater(f) })
+}
+
+// isLast reports whether no files follow the part.
+func (p *part) isLast() bool { return p.to == nil }
+
+// shrinkPart ends the part earlier, so that a quarter of the census's memory is free again. It divides a partition only
+// if that alone is too large.
+func (c *compactor) shrinkPart() {
+	s := c.census
+	room := s.limit / 4 * 3
+	partitions := slices.SortedFunc(maps.Values(s.partitions), byPartitionKey)
+	var end *position
+	for i, p := range partitions {
+		files := p.all()
+		if end == nil {
+			end, room = endIn(p.key, files, room, i == 0)
+		}
+		if end == nil {
+			continue
+		}
+		for _, f := range files {
+			if positionOf(p.key, f).compare(*end) >= 0 {
+				s.drop(f, c.isLarge(f))
+			}
+		}
+		if p.large != nil {
+			p.large.disarrange()
+		}
+		s.tidy(p)
+	}
+	c.part.to = cmp.Or(end, c.part.to)
+}
+
+// endIn returns where a part ends if the files of a partition exceed some room, and otherwise the room that is left.
+func endIn(partition string, files []*file, room int64, isFirst bool) (end *position, left int64) {
+	if isFirst {
+		slices.SortFunc(files, func(a, b *file) int { return positionOf("", a).compare(positionOf("", b)) })
+	}
+	room -= partitionBytes + int64(len(partition))
+	for i, f := range files {
+		room -= f.memory()
+		switch {
+		case room >= 0:
+		case !isFirst:
+			return &position{partition: partition, modified: math.MinInt64}, 0
+		case i > 0: // each part has a file, so that the job ends
+			return new(positionOf(partition, f)), 0
+		}
+	}
+	return nil, room
+}
