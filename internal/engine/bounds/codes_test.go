@@ -79,7 +79,7 @@ func checkCodes(t *testing.T, table *schema.Table) {
 				t.Errorf("%+v: coded is %t", tt, coded)
 			}
 			for _, c := range []*Chunked{Join(c), withTree(t, c)} {
-				got, err := Search(t.Context(), p, []*Chunked{c}, c.n)
+				got, err := Search(t.Context(), p, []*Chunked{c}, c.n, c.n)
 				if err != nil || !slices.Equal(got, want) {
 					t.Errorf("%+v, %s, tree %t: %d files, want %d: %v",
 						tt, sql, c.tree != nil, len(got), len(want), err)

@@ -24,16 +24,16 @@ func AppendHits(hits []Hit, first int, r vectorized.Result) []Hit {
 }
 
 // Search returns the files that a program keeps, in order. There is a column of n files for each demand of its layout.
-// All are cut into chunks at the same files.
-func Search(ctx context.Context, p *vectorized.Program, columns []*Chunked, n int) ([]Hit, error) {
+// All are cut into chunks at the same files. Once Search has found more than most files, it may leave out the rest.
+func Search(ctx context.Context, p *vectorized.Program, columns []*Chunked, n, most int) ([]Hit, error) {
 	files, covered := candidates(ctx, p, columns)
 	if len(files) == 0 {
-		return scanChunks(ctx, p, columns, covered, n)
+		return scanChunks(ctx, p, columns, covered, n, most)
 	}
 	taken := make([]*Column, len(columns))
 	for i, c := range columns {
 		if taken[i] = c.take(files); taken[i] == nil {
-			return scanChunks(ctx, p, columns, 0, n)
+			return scanChunks(ctx, p, columns, 0, n, most)
 		}
 	}
 	hits, err := scan(ctx, p, taken, len(files))
@@ -44,14 +44,16 @@ func Search(ctx context.Context, p *vectorized.Program, columns []*Chunked, n in
 		hits[i].File = int(files[hits[i].File])
 	}
 	slices.SortFunc(hits, func(a, b Hit) int { return a.File - b.File })
-	later, err := scanChunks(ctx, p, columns, covered, n)
+	later, err := scanChunks(ctx, p, columns, covered, n, most)
 	return append(hits, later...), err
 }
 
 // scanChunks is like Search, but tests every file from first on. A chunk must begin there.
-func scanChunks(ctx context.Context, p *vectorized.Program, columns []*Chunked, first, n int) (all []Hit, _ error) {
-	for first < n {
-		length := n // a program may need no column
+func scanChunks(
+	ctx context.Context, p *vectorized.Program, columns []*Chunked, first, n, most int,
+) (all []Hit, _ error) {
+	for first < n && len(all) <= most {
+		length := min(n-first, colstats.MaxBatchLen) // a program may need no column
 		chunks := make([]*Column, len(columns))
 		for i, c := range columns {
 			chunks[i] = c.chunks[first/c.chunks[0].n]

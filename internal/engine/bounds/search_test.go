@@ -222,7 +222,7 @@ func (f files) compare(t *testing.T, table *schema.Table, sql string, reference 
 		columns = append(columns, f.columns[demand.Column])
 	}
 	return effort.Tests.Measure(func() {
-		if got, err := Search(t.Context(), p, columns, f.n); err != nil || !slices.Equal(got, want) {
+		if got, err := Search(t.Context(), p, columns, f.n, len(want)); err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%s: %d files, want %d (error: %v)", sql, len(got), len(want), err)
 		}
 	})

@@ -258,12 +258,13 @@ func (b *columnBuilder) bytes() int64 {
 }
 
 // search returns the files that the program of a selection keeps, in order. d has the columns for its layout.
-func (d *decoded) search(ctx context.Context, s *selection) ([]bounds.Hit, error) {
+// most is as for [bounds.Search].
+func (d *decoded) search(ctx context.Context, s *selection, most int) ([]bounds.Hit, error) {
 	columns := make([]*bounds.Chunked, len(d.columns))
 	for i, c := range d.columns {
 		c.uses.Add(1)
 		c.usedBy.Store(s.number)
 		columns[i] = c.facts.Load()
 	}
-	return bounds.Search(ctx, s.program, columns, d.files)
+	return bounds.Search(ctx, s.program, columns, d.files, most)
 }

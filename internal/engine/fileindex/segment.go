@@ -78,7 +78,7 @@ func survivorsOf(ctx context.Context, log *deltalog.Log, segments []*segment, wa
 		if err != nil {
 			return nil, err
 		}
-		hits, err := columns.search(ctx, wanted)
+		hits, err := columns.search(ctx, wanted, len(s.files)) // all, because later commits may have removed most
 		if err != nil {
 			return nil, err
 		}

@@ -133,7 +133,7 @@ func (g *generation) searchStored(ctx context.Context, s *selection) ([]bounds.H
 		return nil, err
 	}
 	if !slices.ContainsFunc(columns.columns, g.needsTree) {
-		return columns.search(ctx, s)
+		return columns.search(ctx, s, s.maxFiles)
 	}
 	// Scans take turns, so that only the first few have begun when a crowd forms behind them.
 	if err := g.stored.scanning.Acquire(ctx, 1); err != nil {
@@ -141,11 +141,11 @@ func (g *generation) searchStored(ctx context.Context, s *selection) ([]bounds.H
 	}
 	if g.stored.searching.Load() < crowd {
 		defer g.stored.scanning.Release(1)
-		return columns.search(ctx, s)
+		return columns.search(ctx, s, s.maxFiles)
 	}
 	g.stored.scanning.Release(1)
 	if err := g.awaitTrees(ctx, columns.columns...); err != nil {
 		return nil, err
 	}
-	return columns.search(ctx, s)
+	return columns.search(ctx, s, s.maxFiles)
 }
