@@ -11,7 +11,7 @@ func (x *Index) touch() {
 	x.addHandle.Touch()
 }
 
-// evictAdds frees whole adds, in the order of [generation.shrink].
+// evictAdds frees whole adds, in the order of [generation.shrink], and then what a follower has kept.
 func (x *Index) evictAdds(bytes int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -26,6 +26,9 @@ func (x *Index) evictAdds(bytes int64) {
 	if bytes > u.cache {
 		unsearched := g.unsearchedBytes(g.recent.view.Load())
 		g.recent.dropLines(unsearched + max(u.adds()-bytes, 0))
+	}
+	if bytes > u.adds() {
+		g.kept = keptState{}
 	}
 	x.account()
 }

@@ -171,11 +171,11 @@ func (x *Index) account() {
 		tail = x.current.tail()
 	}
 	x.o.Memory.Set(u.total() + kept)
-	x.addHandle.Set(u.adds())
+	x.addHandle.Set(u.adds() + kept)
 	if x.current != nil && u.exceeds(x.current.limit) {
 		x.handle.Set(0) // it is dropped when its selections end, so no other index has to make room for it
 	} else {
-		x.handle.Set(u.total() - u.adds() + kept)
+		x.handle.Set(u.total() - u.adds())
 	}
 	x.meter.SetTail(tail)
 }

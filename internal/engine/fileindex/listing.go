@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -24,9 +25,11 @@ type Listing interface {
 	// Adds returns the whole adds that the version has for the paths of some files, whatever their deletion vectors are
 	// by now. Invariant 1 holds for them. The files were all in the version of the cursor, which is no later.
 	Adds(ctx context.Context, cursor Cursor, files []Ref) ([]*action.Add, error)
-	// Keep stores a follower's state of some size, and Kept returns it. The index may drop it at any time.
-	Keep(state any, bytes int64)
-	Kept() any
+	// Keep stores an owner's state of some size, and Kept returns it. The index keeps that of one owner, and may drop it
+	// at any time. Room returns the limit of the index, by which the state should be sized.
+	Keep(owner, state any, bytes int64)
+	Kept(owner any) any
+	Room() int64
 }
 
 // A Follower keeps what it needs of the files of a listing. It may be told of a change twice.
@@ -101,28 +104,35 @@ func listingFailure(err error) error {
 
 // A keptState is what a follower has left to a generation.
 type keptState struct {
-	state any
-	bytes int64
+	owner, state any
+	bytes        int64
 }
 
-func (l *listing) Keep(state any, bytes int64) {
+func (l *listing) Keep(owner, state any, bytes int64) {
 	x := l.index
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.current != nil {
-		x.current.kept = keptState{state: state, bytes: bytes}
+		x.current.kept = keptState{owner: owner, state: state, bytes: bytes}
 		x.account()
 	}
 }
 
-func (l *listing) Kept() any {
+func (l *listing) Kept(owner any) any {
 	x := l.index
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.current == nil {
+	if x.current == nil || x.current.kept.owner != owner {
 		return nil
 	}
 	return x.current.kept.state
+}
+
+func (l *listing) Room() int64 {
+	if l.index.o.Memory.Limit() == 0 { // nothing is kept
+		return math.MaxInt64
+	}
+	return l.index.room()
 }
 
 // Whole is the Listing of a caller that has all adds of a version anyway.
@@ -149,7 +159,10 @@ func (w Whole) Adds(_ context.Context, cursor Cursor, files []Ref) (adds []*acti
 }
 
 // Keep implements [Listing].
-func (Whole) Keep(any, int64) {}
+func (Whole) Keep(any, any, int64) {}
 
 // Kept implements [Listing].
-func (Whole) Kept() any { return nil }
+func (Whole) Kept(any) any { return nil }
+
+// Room implements [Listing].
+func (Whole) Room() int64 { return math.MaxInt64 }

@@ -2,15 +2,12 @@ package fileindex
 
 import (
 	"context"
-	"iter"
-	"slices"
 	"sort"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -138,89 +135,3 @@ func addedAfter(segments []*segment, earlier, version int64) (files []*file) {
 	}
 	return files
 }
-
-// outlines are those files of a batch that a program keeps.
-type outlines struct {
-	source colstats.AddSource
-	first  int // the position of the batch among all files
-	rows   []int
-	adds   []*action.Add // parallel to rows
-}
-
-// outlinesAhead is for how many batches outlines are read at once. Each takes a round trip, and up to 20 MB.
-const outlinesAhead = 4
-
-// tell tells of the files that the program keeps of a stream. refOf returns false for a file that has been replaced.
-func (f *following) tell(
-	ctx context.Context, all func(context.Context) batches, refOf func(add *action.Add, position int) (Ref, bool),
-) error {
-	kept := func(ctx context.Context) iter.Seq2[outlines, error] { return f.kept(all(ctx)) }
-	for o, err := range ordered.Map(ctx, outlinesAhead, kept, readOutlines, nil) {
-		if err != nil {
-			return err
-		}
-		for from := 0; from < len(o.rows); from += decodeFiles { // which bounds the whole adds in memory
-			rows := o.rows[from:min(from+decodeFiles, len(o.rows))]
-			adds := slices.Clone(o.adds[from:][:len(rows)])
-			if err := f.completeRecords(ctx, o.source, rows, adds); err != nil {
-				return err
-			}
-			for i, add := range adds {
-				if ref, live := refOf(add, o.first+rows[i]); live {
-					f.to.Add(add, ref)
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// kept yields outlines without their adds.
-func (f *following) kept(all batches) iter.Seq2[outlines, error] {
-	return func(yield func(outlines, error) bool) {
-		var scratch vectorized.Scratch
-		first := 0
-		for b, err := range all {
-			var r vectorized.Result
-			if err == nil {
-				r, err = f.program.Eval(b, &scratch)
-			}
-			if err != nil {
-				yield(outlines{}, err)
-				return
-			}
-			o := outlines{source: b.Adds(), first: first, rows: slices.Collect(colstats.EachSet(r.May))}
-			if len(o.rows) > 0 && !yield(o, nil) {
-				return
-			}
-			first += b.Len()
-		}
-	}
-}
-
-func readOutlines(ctx context.Context, o outlines) (_ outlines, err error) {
-	o.adds, err = selectionOps.Outline(ctx, []colstats.Selection{o.source.Select(o.rows)})
-	return o, err
-}
-
-// completeRecords replaces the outlines of some rows by whole adds, where the follower misses the number of rows. That
-// is the case if a checkpoint has statistics only as text.
-func (f *following) completeRecords(
-	ctx context.Context, source colstats.AddSource, rows []int, adds []*action.Add,
-) error {
-	var lacking, lackingRows []int
-	for i, add := range adds {
-		if lacksRecords(add) && f.to.NeedsRecords(add) {
-			lacking = append(lacking, i)
-			lackingRows = append(lackingRows, rows[i])
-		}
-	}
-	whole, err := selectionOps.Decode(ctx, []colstats.Selection{source.Select(lackingRows)})
-	for i, add := range whole {
-		adds[lacking[i]] = add
-	}
-	return err
-}
-
-// lacksRecords reports whether an outline has no statistics, or a struct without the number of rows.
-func lacksRecords(outline *action.Add) bool { return len(outline.Stats) <= len("{}") }

@@ -217,12 +217,21 @@ func TestKeptStateCountsAndEndsWithTheGeneration(t *testing.T) {
 	o.checkFollow(&follower{}, "true")
 	_, listing := o.scan("true")
 	before := o.o.Memory.Used()
-	listing.Keep("state", 1<<20)
-	if used := o.o.Memory.Used() - before; listing.Kept() != "state" || used != 1<<20 {
-		t.Errorf("%v is kept in %d bytes", listing.Kept(), used)
+	listing.Keep(t, "state", 1<<20)
+	if used := o.o.Memory.Used() - before; listing.Kept(t) != "state" || used != 1<<20 {
+		t.Errorf("%v is kept in %d bytes", listing.Kept(t), used)
 	}
+	if listing.Kept(o) != nil {
+		t.Error("another owner gets the state")
+	}
+	g := o.generation()
+	o.evictAdds(1 << 30)
+	if listing.Kept(t) != nil || o.generation() != g {
+		t.Error("an eviction must free the state, and leave the generation")
+	}
+	listing.Keep(t, "state", 1<<20)
 	o.Reset()
-	if listing.Kept() != nil || o.o.Memory.Used() != 0 {
-		t.Errorf("after a reset, %v is kept in %d bytes", listing.Kept(), o.o.Memory.Used())
+	if listing.Kept(t) != nil || o.o.Memory.Used() != 0 {
+		t.Errorf("after a reset, %v is kept in %d bytes", listing.Kept(t), o.o.Memory.Used())
 	}
 }
