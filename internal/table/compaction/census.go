@@ -2,7 +2,6 @@ package compaction
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -25,9 +24,17 @@ type census struct {
 	partitions map[string]*partition
 	newest     *action.Add // of all files, and so the least likely to be archived; nil if there is none
 
-	// The partitions in which a plan may find work, without heavy files and with them.
-	lightWork, anyWork map[*partition]bool
+	unsettled [planKinds][]*partition // in which a plan may find work
 }
+
+// A planKind says which files a plan may choose. One that finds nothing proves nothing about the other kind.
+type planKind int
+
+const (
+	anyFiles planKind = iota
+	lightFiles
+	planKinds
+)
 
 // rules are all that decides which files a census has.
 type rules struct {
@@ -50,21 +57,25 @@ type partition struct {
 	files []*file // in log order, without the large ones; some may be gone
 	large *largeFiles
 
+	// An excluded file stays out of these lists, so that plans needn't filter them.
+	parked     []*file
+	exclusions int32 // see [exclusions.changes]
+
 	// For automatic sorts: see [compactor.hasEnoughUnsorted].
 	unsortedBytes int64
 	lacksUnsorted bool
+
+	unsettled [planKinds]bool // it is in that list of its census
 }
 
-// partitionBytes is about the memory of a partition and of its entries in maps, without its key.
-const partitionBytes = 160
+// partitionBytes is about the memory of a partition and of its entries in a census, without its key.
+const partitionBytes = 192
 
 // clear drops all files.
 func (s *census) clear() {
-	*s = census{
-		rules: s.rules, part: s.part, limit: s.limit,
-		files: map[uint64]*file{}, partitions: map[string]*partition{},
-		lightWork: map[*partition]bool{}, anyWork: map[*partition]bool{},
-	}
+	*s = census{rules: s.rules, part: s.part, limit: s.limit}
+	s.files = map[uint64]*file{}
+	s.partitions = map[string]*partition{}
 }
 
 // partition returns the partition with a key, which may be new.
@@ -79,14 +90,9 @@ func (s *census) partition(key string) *partition {
 }
 
 // put adds a file to its partition.
-func (s *census) put(f *file, isLarge bool) {
+func (s *census) put(f *file) {
 	p := f.partition
-	if isLarge {
-		p.large = cmp.Or(p.large, &largeFiles{})
-		p.large.add(f)
-	} else {
-		p.files = append(p.files, f)
-	}
+	p.list(f)
 	p.live++
 	p.unsortedBytes += unsortedBytes(f)
 	s.files[f.File] = f
@@ -95,9 +101,9 @@ func (s *census) put(f *file, isLarge bool) {
 }
 
 // drop removes a file. Its partition's lists keep it until [census.tidy].
-func (s *census) drop(f *file, isLarge bool) {
+func (s *census) drop(f *file) {
 	p := f.partition
-	if isLarge {
+	if f.large && !f.parked {
 		p.large.missing++
 	}
 	f.gone = true
@@ -110,8 +116,23 @@ func (s *census) drop(f *file, isLarge bool) {
 
 // unsettle makes the next plans look at a partition.
 func (s *census) unsettle(p *partition) {
-	s.lightWork[p] = true
-	s.anyWork[p] = true
+	for kind := range planKinds {
+		s.unsettleFor(kind, p)
+	}
+}
+
+func (s *census) unsettleFor(kind planKind, p *partition) {
+	if !p.unsettled[kind] {
+		p.unsettled[kind] = true
+		s.unsettled[kind] = append(s.unsettled[kind], p)
+	}
+}
+
+// forgetEmpty drops the partitions without files from the lists. Plans of one kind may never come.
+func (s *census) forgetEmpty() {
+	for kind, partitions := range s.unsettled {
+		s.unsettled[kind] = slices.DeleteFunc(partitions, func(p *partition) bool { return s.partitions[p.key] != p })
+	}
 }
 
 // tidy frees what a partition keeps of files that are gone.
@@ -120,18 +141,41 @@ func (s *census) tidy(p *partition) {
 	if len(p.files) < cap(p.files)/4 {
 		p.files = slices.Clone(p.files)
 	}
-	if p.live > 0 {
-		return
+	if p.live == 0 && s.partitions[p.key] == p {
+		delete(s.partitions, p.key)
+		s.bytes -= partitionBytes + int64(len(p.key))
 	}
-	delete(s.partitions, p.key)
-	delete(s.lightWork, p)
-	delete(s.anyWork, p)
-	s.bytes -= partitionBytes + int64(len(p.key))
 }
 
 func isGone(f *file) bool { return f.gone }
 
-// all returns the files of a partition, in a new list.
+func (p *partition) list(f *file) {
+	switch {
+	case f.parked:
+		p.parked = append(p.parked, f)
+	case f.large:
+		if p.large == nil {
+			p.large = &largeFiles{}
+		}
+		p.large.add(f)
+	default:
+		p.files = append(p.files, f)
+	}
+}
+
+// relist makes the lists of a partition again, without the files that are gone.
+func (p *partition) relist(isExcluded func(*file) bool) {
+	files := slices.Concat(p.all(), p.parked)
+	p.files = nil
+	p.large = nil
+	p.parked = nil
+	for _, f := range slices.DeleteFunc(files, isGone) {
+		f.parked = isExcluded(f)
+		p.list(f)
+	}
+}
+
+// all returns the files of a partition that aren't parked, in a new list.
 func (p *partition) all() []*file {
 	files := slices.Clone(p.files)
 	if p.large != nil {
@@ -144,23 +188,30 @@ func byPartitionKey(a, b *partition) int { return cmp.Compare(a.key, b.key) }
 
 // plan returns the groups of the partitions that may have work, in the order of their keys. only may be nil, or has the
 // keys of the partitions to look at.
-func (s *census) plan(lightOnly bool, only map[string]bool, groupsOf func(*partition) []*group) (groups []*group) {
-	work := &s.anyWork
-	if lightOnly {
-		work = &s.lightWork
-	}
-	partitions := slices.SortedFunc(maps.Keys(*work), byPartitionKey)
-	*work = map[*partition]bool{} // a map that was large once takes long to walk
+func (s *census) plan(kind planKind, only map[string]bool, groupsOf func(*partition) []*group) (groups []*group) {
+	partitions := s.unsettled[kind]
+	s.unsettled[kind] = nil
+	slices.SortFunc(partitions, byPartitionKey)
 	for _, p := range partitions {
+		p.unsettled[kind] = false
 		if only != nil && !only[p.key] {
-			(*work)[p] = true
+			s.unsettleFor(kind, p)
 			continue
 		}
 		s.tidy(p)
-		if planned := groupsOf(p); len(planned) > 0 {
-			groups = append(groups, planned...)
-			(*work)[p] = true
+		planned := groupsOf(p)
+		if len(planned) == 0 {
+			continue
 		}
+		s.unsettleFor(kind, p)
+		values := partitionValues(p.key)
+		for _, g := range planned {
+			g.Partition = values
+		}
+		groups = append(groups, planned...)
+	}
+	if len(s.unsettled[lightFiles]) > 2*len(s.partitions) {
+		s.forgetEmpty()
 	}
 	return groups
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
@@ -71,8 +73,14 @@ type cost struct {
 	wholeAdds, requests, allocated int64
 }
 
-// costOfPolls writes and polls for a while, and commits what is due.
+// costOfPolls writes and polls for a while, and commits what is due. A tenth of the old files are unreadable.
 func (b *busyTable) costOfPolls() (total cost) {
+	for _, add := range b.untouched[:len(b.untouched)/10] {
+		file := subject{partition: partitionKey(add.PartitionValues), path: fileindex.PathHash(add.Path)}
+		b.excluded.add(file, 0, leaf.ErrCorrupt)
+	}
+	b.commit(b.newFile("hot", 1))
+	b.poll(false)
 	for range 3 * tierFiles {
 		b.write()
 		var before, after runtime.MemStats

@@ -3,13 +3,17 @@ package compaction
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
 
 // updateCensus brings the census up to the version of the listing.
 func (c *compactor) updateCensus(ctx context.Context) error {
+	ctx, end := labels.Begin(ctx, labels.Compact, c.table.Name, c.txn.Metadata)
+	defer end()
 	c.openCensus()
 	defer c.chargeCensus()
 	s := c.census
@@ -22,22 +26,33 @@ func (c *compactor) updateCensus(ctx context.Context) error {
 			p.lacksUnsorted = !needsUnsorted(p)
 		}
 	}
-	if err == nil && c.part.newest == nil && s.newest != nil {
-		c.part.newest = new(s.newest.ModificationTime)
+	if err != nil {
+		return err
 	}
-	return err
+	c.part.counted = true
+	if c.part.newest == nil && s.newest != nil {
+		c.part.newest = new(s.newest.ModificationTime)
+		if c.lasting { // a time in the future would make no file look new
+			c.part.newest = new(min(*c.part.newest, time.Now().UnixMilli()))
+		}
+	}
+	return nil
 }
 
 // openCensus begins a new census, unless there is one for the same job.
 func (c *compactor) openCensus() {
 	if c.census == nil && c.lasting {
-		c.census, _ = c.listing.Kept().(*census)
+		c.census, _ = c.listing.Kept(c.part).(*census)
 	}
 	if s := c.census; s != nil && s.part == c.part && s.rules == c.rules() {
 		return
 	}
 	c.census = &census{rules: c.rules(), part: c.part, limit: censusBytes(c.table.Cache.Work())}
-	if c.lasting && c.part.isLast() && c.part.newest != nil { // the table has to be read anyway
+	if !c.lasting {
+		return
+	}
+	c.census.limit = min(c.census.limit, max(c.listing.Room()/4*3, leastCensusBytes))
+	if c.part.isLast() && c.part.counted { // the table has to be read anyway
 		*c.part = part{}
 	}
 }
@@ -46,7 +61,7 @@ func (c *compactor) openCensus() {
 // index, so that an idle or closed table frees both together.
 func (c *compactor) chargeCensus() {
 	if c.lasting {
-		c.listing.Keep(c.census, c.census.bytes)
+		c.listing.Keep(c.part, c.census, c.census.bytes)
 		return
 	}
 	c.censusLease.Release()
@@ -56,13 +71,13 @@ func (c *compactor) chargeCensus() {
 // An update passes the changes of the table on to a census. It implements [fileindex.Follower].
 type update struct {
 	*compactor
-	selective bool         // it reads all files, or too many: only those of the part count
-	thinned   []*partition // which lack unsorted files, and have lost one of the others
+	getsAll bool         // it is told of all files, or of too many, so it can't keep those of other parts
+	thinned []*partition // which lack unsorted files, and have lost one of the others
 }
 
 func (u *update) Reset() {
 	u.census.clear()
-	u.selective = true
+	u.getsAll = true
 	u.thinned = nil
 }
 
@@ -71,7 +86,7 @@ func (u *update) Remove(key uint64) {
 	if f == nil {
 		return
 	}
-	u.census.drop(f, u.isLarge(f))
+	u.census.drop(f)
 	if f.partition.lacksUnsorted && !f.sorted {
 		u.thinned = append(u.thinned, f.partition)
 	}
@@ -111,13 +126,14 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 	if s.bytes < s.limit/pathShare {
 		kept.keepPath(add.Path)
 	}
-	s.put(kept, u.isLarge(kept))
-	if u.isLarge(kept) && u.wear(kept) >= 1 {
+	kept.parked = u.isExcluded(kept)
+	s.put(kept)
+	if kept.large && !kept.parked && u.wear(kept) >= 1 {
 		kept.partition.large.worn = true
 	}
 	if s.bytes > s.limit {
 		u.shrinkPart()
-		u.selective = true
+		u.getsAll = true
 	}
 }
 
@@ -127,6 +143,8 @@ const pathShare = 16
 // mayChoose reports whether a plan has to know a file.
 func (c *compactor) mayChoose(f *file) bool {
 	switch {
+	case !c.lasting && c.isLeftToOthers(f): // beside a call of Compact, which has a census of its own
+		return false
 	case c.byKey:
 		return true
 	case c.automatic:
@@ -139,7 +157,7 @@ func (c *compactor) mayChoose(f *file) bool {
 // new files in any part, because they would pile up.
 func (u *update) belongs(partition string, f *file) bool {
 	if u.automatic {
-		return !u.selective || u.part.has(partition, f)
+		return !u.getsAll || u.part.isLater(f) || u.part.has(partition, f)
 	}
 	return u.part.has(partition, f) && (!u.part.isLater(f) || u.made[f.Path])
 }

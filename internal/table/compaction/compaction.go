@@ -153,6 +153,7 @@ type compactor struct {
 	overtaken bool      // see compactAlone
 	leased    bool      // it holds the lease, so no other process compacts automatically
 
+	recounted    bool // see errMiscounted
 	hasBacklog   bool // see [part.hasBacklog]
 	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
 
@@ -177,7 +178,7 @@ func (c *compactor) compact(ctx context.Context, o Options) error {
 		if c.automatic || c.part.isLast() { // an Auto moves on between its polls
 			return nil
 		}
-		c.part = &part{from: c.part.to, newest: c.part.newest}
+		c.part = new(c.part.next())
 		clear(c.made) // these files are done, although their age puts them into a later part
 		if err := c.begin(ctx, o); err != nil {
 			return err
@@ -193,6 +194,12 @@ func (c *compactor) compactPart(ctx context.Context, o Options) error {
 		err := c.carryOut(ctx, groups)
 		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got
 			return c.startOver(ctx, o, groups)
+		}
+		if errors.Is(err, errMiscounted) {
+			if err := c.countAgain(ctx, o, groups); err != nil {
+				return err
+			}
+			continue
 		}
 		if err != nil {
 			return err
@@ -267,8 +274,7 @@ func (c *compactor) unplan(planned []*group, dropped func(*group) bool) {
 func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 	for _, g := range groups {
 		c.result.Groups = append(c.result.Groups, g.Group)
-		c.progress.Files += g.Files
-		c.progress.Bytes += g.Bytes
+		c.expect(g.Files, g.Bytes)
 	}
 	c.hasBacklog = slices.ContainsFunc(groups, c.part.hasBacklog)
 	if c.o.DryRun {
@@ -466,6 +472,12 @@ func (c *compactor) discard(ctx context.Context, groups []*group) {
 			c.table.Report(datafile.Delete(ctx, c.table.Source.Table, written...))
 		})
 	}
+}
+
+// expect changes how much the compaction has to read. No worker may be running.
+func (c *compactor) expect(files int, bytes int64) {
+	c.progress.Files += files
+	c.progress.Bytes += bytes
 }
 
 // reportRead counts a file that was read.

@@ -17,13 +17,14 @@ import (
 // written, and sorts that need a temporary folder. Each plan would otherwise choose them again, and fail. The zero
 // value has none. It is safe for concurrent use.
 type exclusions struct {
-	mu         sync.Mutex
-	all        map[subject]exclusion
-	partitions map[string]bool // of the exclusions that are in force
-	ended      []string        // the partitions in which one has ended since takeEnded
-	now        time.Time       // of the last call of expire, so that nothing returns during a compaction
-	report     error           // about the first exclusion since takeReport that is worth one
-	reported   time.Time
+	mu       sync.Mutex
+	all      map[subject]exclusion
+	changed  map[string]int32 // see changes
+	ended    []string         // the partitions in which one has ended since takeEnded
+	now      time.Time        // of the last call of expire, so that nothing returns during a compaction
+	next     time.Time        // nothing expires before it
+	report   error            // about the first exclusion since takeReport that is worth one
+	reported time.Time
 }
 
 // A subject is a file, or a whole partition if the hash of the path is zero.
@@ -45,9 +46,10 @@ func (x *exclusions) add(s subject, room int64, err error) {
 	defer x.mu.Unlock()
 	if x.all == nil {
 		x.all = map[subject]exclusion{}
-		x.partitions = map[string]bool{}
+		x.changed = map[string]int32{}
 	}
-	x.partitions[s.partition] = true
+	x.changed[s.partition]++
+	x.next = time.Time{}
 	e, known := x.all[s]
 	if isDamage(err) {
 		e.pause = maxErrorPause
@@ -65,53 +67,65 @@ func (x *exclusions) add(s subject, room int64, err error) {
 	}
 }
 
-// concerns reports whether some files of a partition are left alone.
-func (x *exclusions) concerns(partition string) bool {
+// changes returns how often an exclusion has begun or ended in a partition.
+func (x *exclusions) changes(partition string) int32 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.partitions[partition]
+	return x.changed[partition]
 }
 
-// filter removes the files of a partition that are left alone.
+// has reports whether a file is left alone by itself.
+func (x *exclusions) has(partition string, path uint64) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.all[subject{partition: partition, path: path}].until.After(x.now)
+}
+
+// limits reports whether a partition is left alone, apart from its smallest files.
+func (x *exclusions) limits(partition string) bool { return x.has(partition, 0) }
+
+// filter removes the files that are left alone because of their partition.
 func (x *exclusions) filter(partition string, files []*file) []*file {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !x.partitions[partition] {
+	e := x.all[subject{partition: partition}]
+	if !e.until.After(x.now) {
 		return files
 	}
 	slices.SortStableFunc(files, func(a, b *file) int { return cmp.Compare(a.size, b.size) })
-	whole := x.all[subject{partition: partition}]
-	var kept []*file
 	var bytes int64
-	for _, f := range files {
-		if x.all[subject{partition: partition, path: f.Path}].until.After(x.now) {
-			continue
-		}
+	for i, f := range files {
 		bytes += max(f.size, 0)
-		if !whole.until.After(x.now) || bytes < whole.room {
-			kept = append(kept, f)
+		if bytes >= e.room {
+			return files[:i]
 		}
 	}
-	return kept
+	return files
 }
 
 // expire ends each exclusion whose time is up. It forgets a subject that has not failed since its last retry.
 func (x *exclusions) expire() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	now := time.Now()
-	clear(x.partitions)
+	before := x.now
+	x.now = time.Now()
+	if x.now.Before(x.next) {
+		return
+	}
+	x.next = x.now.Add(maxErrorPause)
 	for s, e := range x.all {
 		switch {
-		case e.until.After(now):
-			x.partitions[s.partition] = true
 		case e.until.After(x.now):
+			if e.until.Before(x.next) {
+				x.next = e.until
+			}
+		case e.until.After(before):
+			x.changed[s.partition]++
 			x.ended = append(x.ended, s.partition)
-		case x.now.Sub(e.until) > maxErrorPause:
+		case before.Sub(e.until) > maxErrorPause:
 			delete(x.all, s)
 		}
 	}
-	x.now = now
 }
 
 // takeEnded returns the partitions in which an exclusion has ended since its last call.

@@ -24,6 +24,8 @@ type file struct {
 	marked bool // it has a deletion vector
 	sorted bool // otherwise the span is unknown
 	small  bool // see isSmall
+	large  bool // it may be one of the large files of a tree. New ones have half of the target size or more
+	parked bool // it is excluded, so its partition keeps it apart
 	gone   bool // it has left the census
 }
 
@@ -45,6 +47,7 @@ func (c *compactor) fileOf(add *action.Add) file {
 		f.sorted = true
 		f.details = &details{span: s}
 	}
+	f.large = c.byKey && f.sorted && f.size >= c.o.TargetBytes/8*3
 	if f.marked {
 		f.keepPath(add.Path)
 	}
@@ -106,12 +109,17 @@ func divide(files []*file, chosen func(*file) bool) (yes, no []*file) {
 	return yes, no
 }
 
-// byAge orders files of the same age by their paths, as far as the census has kept them.
-func byAge(a, b *file) int {
-	if a.modified != b.modified {
+func isLarge(f *file) bool { return f.large }
+
+// sortByAge sorts files of the same age by their paths if the census has kept these, and else leaves their order.
+func sortByAge(files []*file) {
+	hasPaths := !slices.ContainsFunc(files, func(f *file) bool { return f.path == "" })
+	slices.SortStableFunc(files, func(a, b *file) int {
+		if a.modified == b.modified && hasPaths {
+			return strings.Compare(a.path, b.path)
+		}
 		return cmp.Compare(a.modified, b.modified)
-	}
-	return strings.Compare(a.path, b.path)
+	})
 }
 
 // partitionKey is equal for files whose partition values are written the same.

@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -179,6 +180,7 @@ type poller struct {
 
 // poll returns a compactor with its plan.
 func (p *poller) poll(lightOnly bool) (*compactor, []*group) {
+	p.excluded.expire()
 	c := &compactor{automatic: true, lasting: true, lightOnly: lightOnly, part: &p.part, excluded: &p.excluded}
 	return c, p.plan(c, Options{})
 }
@@ -225,7 +227,7 @@ func textOf[G fmt.Stringer](groups []G) string {
 
 // planOf returns the plan for some files of one partition, without a table. Its groups have their sources.
 func (c *compactor) planOf(adds ...*action.Add) []*group {
-	c.part = &part{}
+	c.part = cmp.Or(c.part, &part{})
 	c.excluded = &exclusions{}
 	c.mostFiles = commitFiles(nil)
 	c.census = &census{limit: censusBytes(nil)}

@@ -12,8 +12,8 @@ import (
 // Two limits bound the memory of a compaction, however many files it has to merge: that of its census, and that of the
 // files in one commit. They are variables, so that tests can lower them.
 var (
-	// censusBytes gives a census a quarter of the table's memory, which by default holds a million files.
-	censusBytes = func(w *budget.Work) int64 { return 2 * w.Share() }
+	// censusBytes gives a census three eighths of the table's memory. By default, that holds a million sorted files.
+	censusBytes = func(w *budget.Work) int64 { return max(3*w.Share(), leastCensusBytes) }
 
 	// commitFiles returns how many files a commit may merge. Each takes its whole add, its remove, and their text.
 	commitFiles = func(w *budget.Work) int {
@@ -25,11 +25,15 @@ var (
 	}
 )
 
+// leastCensusBytes lets a census have a few thousand files, whatever the limits are.
+const leastCensusBytes = 1 << 20
+
 // A part says which files a census has. If the files that matter don't fit, a compaction works through them in parts,
 // ordered by partition and age, and reads the table's columns once for each. The zero part has all files.
 type part struct {
 	from, to *position // to isn't included. nil means no bound
 	newest   *int64    // the age of the newest file at the first count; nil before it
+	counted  bool      // a census has had this part
 }
 
 // A position is the place of a file among all files.
@@ -54,6 +58,30 @@ func (p *part) has(partition string, f *file) bool {
 	return (p.from == nil || at.compare(*p.from) >= 0) && (p.to == nil || at.compare(*p.to) < 0)
 }
 
+// hasWhole reports whether the part has all files of a partition.
+func (p *part) hasWhole(partition string) bool {
+	fromStart := p.from == nil || p.from.compare(startOf(partition)) <= 0
+	return fromStart && (p.to == nil || p.to.partition > partition)
+}
+
+func startOf(partition string) position {
+	return position{partition: partition, modified: math.MinInt64}
+}
+
+// next returns the part with the files after this one.
+func (p *part) next() part { return part{from: p.to, newest: p.newest} }
+
+// endAt makes the part end at a position, unless it ends earlier. In automatic compaction, new files of earlier parts
+// may have taken all the room. It then begins again with the first files.
+func (p *part) endAt(end position) {
+	switch {
+	case p.from != nil && end.compare(*p.from) <= 0:
+		*p = part{to: &end}
+	case p.to == nil || end.compare(*p.to) < 0:
+		p.to = &end
+	}
+}
+
 // isLater reports whether a file has arrived after the first count. A job that took those might never end.
 func (p *part) isLater(f *file) bool { return p.newest != nil && f.modified > *p.newest }
 
@@ -73,7 +101,7 @@ func (c *compactor) shrinkPart() {
 	partitions := slices.SortedFunc(maps.Values(s.partitions), byPartitionKey)
 	var end *position
 	for i, p := range partitions {
-		files := p.all()
+		files := slices.DeleteFunc(slices.Concat(p.all(), p.parked), isGone)
 		if end == nil {
 			end, room = endIn(p.key, files, room, i == 0)
 		}
@@ -82,15 +110,16 @@ func (c *compactor) shrinkPart() {
 		}
 		for _, f := range files {
 			if positionOf(p.key, f).compare(*end) >= 0 {
-				s.drop(f, c.isLarge(f))
+				s.drop(f)
 			}
 		}
-		if p.large != nil {
-			p.large.disarrange()
-		}
+		p.relist(func(f *file) bool { return f.parked })
 		s.tidy(p)
 	}
-	c.part.to = cmp.Or(end, c.part.to)
+	s.forgetEmpty()
+	if end != nil {
+		c.part.endAt(*end)
+	}
 }
 
 // endIn returns where a part ends if the files of a partition exceed some room, and otherwise the room that is left.
@@ -104,7 +133,7 @@ func endIn(partition string, files []*file, room int64, isFirst bool) (end *posi
 		switch {
 		case room >= 0:
 		case !isFirst:
-			return &position{partition: partition, modified: math.MinInt64}, 0
+			return new(startOf(partition)), 0
 		case i > 0: // each part has a file, so that the job ends
 			return new(positionOf(partition, f)), 0
 		}

@@ -100,7 +100,7 @@ func TestAutomaticCompactionReachesEveryPart(t *testing.T) {
 		table, _ := createSpread(t, nil, append(slices.Repeat([]int{3}, hopeless), 20, 3, 20)...)
 		compaction.LimitMemory(t, 8<<10, 100)
 		must(table.SetProperties(t.Context(), map[string]string{"delta.autoOptimize.autoCompact": "true"}))
-		for i := range 200 {
+		for i := range 400 {
 			must(deltaskip.AppendRows(t.Context(), table, []entry{{int64(-i), "000"}}))
 			time.Sleep(time.Minute)
 		}
@@ -110,8 +110,27 @@ func TestAutomaticCompactionReachesEveryPart(t *testing.T) {
 				files[*value]++
 			}
 		}
-		if files["040"] != 1 || files["042"] != 1 || files["000"] > 48 {
+		if files["040"] != 1 || files["042"] != 1 || files["000"] > 30 {
 			t.Errorf("files by partition: %v", files)
+		}
+	})
+}
+
+// Another process removes all files but one of the second group, while the first is merged.
+func TestGroupThatHasLostItsFilesIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table, store := createSpread(t, nil, 4, 4)
+		other := must(deltaskip.Open(t.Context(), store, reporting(t)))
+		defer other.Close()
+		var last deltaskip.CompactProgress
+		o := deltaskip.CompactOptions{CommitBytes: 1, Progress: func(p deltaskip.CompactProgress) {
+			if last = p; p.FilesDone == 1 {
+				must(other.Delete(t.Context(), "part = '001' AND id > 1"))
+			}
+		}}
+		got := must(table.Compact(t.Context(), o))
+		if got.FilesRemoved != 4 || got.FilesLeft != 4 || last.FilesDone != 4 {
+			t.Errorf("got %+v after %+v", got, last)
 		}
 	})
 }

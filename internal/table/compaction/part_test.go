@@ -18,9 +18,15 @@ func LimitMemory(t testing.TB, census int64, filesInCommit int) {
 	lower(t, &commitFiles, func(*budget.Work) int { return filesInCommit })
 }
 
+type totals struct{ files, bytes, deletedRows int64 }
+
+func (t totals) plus(g Group) totals {
+	return totals{t.files + int64(g.Files), t.bytes + g.Bytes, t.deletedRows + g.DeletedRows}
+}
+
 // backlog commits files that all have to be rewritten, in partitions of very different sizes, and in any order.
-func (l *bareLog) backlog(files int) (want map[string]Group) {
-	want = map[string]Group{}
+func (l *bareLog) backlog(files int) (want map[string]totals) {
+	want = map[string]totals{}
 	var actions []action.Action
 	for n := range files {
 		partition := fmt.Sprint(l.random.IntN(1 + l.random.IntN(1+l.random.IntN(40))))
@@ -29,8 +35,7 @@ func (l *bareLog) backlog(files int) (want map[string]Group) {
 			add.Size = target
 			l.sorted(add, 10*n, 10*n+9)
 		}
-		g := want[partition]
-		want[partition] = Group{nil, g.Files + 1, g.Bytes + add.Size, g.DeletedRows + deletedRows(add)}
+		want[partition] = want[partition].plus(Group{Files: 1, Bytes: add.Size, DeletedRows: deletedRows(add)})
 		actions = append(actions, add)
 	}
 	l.random.Shuffle(files, func(i, k int) { actions[i], actions[k] = actions[k], actions[i] })
@@ -49,15 +54,14 @@ func TestDryRunInPartsCountsEachFileOnce(t *testing.T) {
 			l.open(live.Options{MaxFileBytes: -int64(seed / orders % 2)})
 			mostFiles := 10 + l.random.IntN(200)
 			LimitMemory(t, 10<<10+l.random.Int64N(100<<10), mostFiles)
-			got := map[string]Group{}
+			got := map[string]totals{}
 			for _, g := range check(Run(t.Context(), l.state.Table(), Options{DryRun: true})).Groups {
-				sum := got[*g.Partition["p"]]
-				got[*g.Partition["p"]] = Group{nil, sum.Files + g.Files, sum.Bytes + g.Bytes, sum.DeletedRows + g.DeletedRows}
+				got[*g.Partition["p"]] = got[*g.Partition["p"]].plus(g)
 				if g.Files > mostFiles {
 					t.Errorf("a group has %d files, and a commit may have %d", g.Files, mostFiles)
 				}
 			}
-			if !maps.EqualFunc(got, want, func(a, b Group) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
+			if !maps.Equal(got, want) {
 				t.Errorf("got %v\nwant %v", got, want)
 			}
 			if used := l.state.Table().Cache.Work().Used(); used != 0 {
@@ -87,5 +91,76 @@ func TestCensusStaysWithinItsLimit(t *testing.T) {
 		if bytes != c.census.bytes || bytes > limit || len(c.census.files) == 0 || p.part.isLast() {
 			t.Errorf("%d files take %d bytes, and count as %d", len(c.census.files), bytes, c.census.bytes)
 		}
+	}
+}
+
+// If the census lacks the neighbors of a large file, the recent rows of their keys must stay out of its rewrite.
+func TestRewriteInAPartKeepsToItsOwnKeys(t *testing.T) {
+	LimitMemory(t, 30<<10, 100)
+	l := newBareLog(t, allcases.Seed(), keyed, target)
+	var large []action.Action
+	for _, n := range l.random.Perm(1000) {
+		large = append(large, l.sorted(l.newFile("a", target), 10*n, 10*n+9))
+	}
+	l.commit(large...)
+	l.open(live.Options{})
+	p := &poller{bareLog: l}
+	p.poll(false)
+	l.commit(l.sorted(l.newFile("a", target/4), 0, 100), l.sorted(l.newFile("a", target/4), 0, 10_000))
+	if _, groups := p.poll(false); len(groups) > 0 {
+		t.Fatalf("a few recent rows have outgrown the large files: %s", textOf(groups))
+	}
+	old := large[len(large)-1].(*action.Add)
+	l.commit(removal(old), l.marked(old, 0.5))
+	c, groups := p.poll(false)
+	own, _ := spanOf(old, c.order)
+	if len(groups) != 1 || len(groups[0].regions) != 1 {
+		t.Fatalf("got %s", textOf(groups))
+	}
+	if r := groups[0].regions[0]; r.from != own.first || r.end != successor(own.last) {
+		t.Errorf("the file with %q gets the region %q to %q", own, r.from, r.end)
+	}
+}
+
+func TestPartEndsOnlyEarlier(t *testing.T) {
+	a, b, c, d := startOf("a"), startOf("b"), startOf("c"), startOf("d")
+	p := part{from: &b, to: &c, newest: new(int64(1))}
+	if p.endAt(d); *p.to != c {
+		t.Errorf("the files from %v on would be skipped", c)
+	}
+	if p.endAt(a); p.from != nil || *p.to != a || p.newest != nil {
+		t.Errorf("a part that ends before its start must begin again: %+v", p)
+	}
+}
+
+func TestFilesOfOneAgeKeepTheirOrderWithoutPaths(t *testing.T) {
+	LimitMemory(t, 400<<10, 10_000)
+	l := newBareLog(t, allcases.Seed(), unordered, target)
+	var adds []action.Action
+	for range 1000 {
+		add := l.newFile("a", 1)
+		add.ModificationTime = 0
+		adds = append(adds, add)
+	}
+	l.commit(adds...)
+	l.open(live.Options{})
+	groups := l.plan(&compactor{part: &part{}, excluded: &exclusions{}}, Options{})
+	if got, want := textOf(groups), (&group{sources: l.adds()}).String(); got != want {
+		t.Errorf("got %.200s\nwant %.200s", got, want)
+	}
+}
+
+func TestLastingCensusKeepsToTheLimitOfTheIndex(t *testing.T) {
+	const limit = 4 << 20
+	l := newBareLog(t, allcases.Seed(), unordered, target)
+	var adds []action.Action
+	for n := range 30_000 {
+		adds = append(adds, l.newFile(fmt.Sprint(n), 1))
+	}
+	l.commit(adds...)
+	l.checkpoint(checkpoint.StatsAsStruct)
+	l.open(live.Options{MaxFileBytes: limit})
+	if c, _ := (&poller{bareLog: l}).poll(false); c.census.bytes > limit || c.census.bytes < limit/2 {
+		t.Errorf("the census takes %d bytes", c.census.bytes)
 	}
 }

@@ -32,7 +32,7 @@ type group struct {
 
 func newGroup(files ...*file) *group {
 	g := &group{partition: files[0].partition.key, files: files}
-	g.Group = Group{Partition: partitionValues(g.partition), Files: len(files)}
+	g.Files = len(files)
 	for _, f := range files {
 		g.Bytes += f.size
 		g.DeletedRows += f.deleted
@@ -58,7 +58,15 @@ func (c *compactor) choose(only map[string]bool) []*group {
 			c.census.unsettle(p)
 		}
 	}
-	return c.census.plan(c.lightOnly, only, func(p *partition) []*group {
+	kind := anyFiles
+	if c.lightOnly {
+		kind = lightFiles
+	}
+	return c.census.plan(kind, only, func(p *partition) []*group {
+		if changes := c.excluded.changes(p.key); changes != p.exclusions {
+			p.exclusions = changes
+			p.relist(c.isExcluded)
+		}
 		switch {
 		case c.byKey:
 			return c.planSorted(p)
@@ -69,10 +77,16 @@ func (c *compactor) choose(only map[string]bool) []*group {
 	})
 }
 
+func (c *compactor) isExcluded(f *file) bool { return c.excluded.has(f.partition.key, f.Path) }
+
 // available removes the files of a partition that this plan has to leave alone.
 func (c *compactor) available(p *partition, files []*file) []*file {
-	files = slices.DeleteFunc(files, func(f *file) bool { return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.size) })
-	return c.excluded.filter(p.key, files)
+	return c.excluded.filter(p.key, slices.DeleteFunc(files, c.isLeftToOthers))
+}
+
+// isLeftToOthers reports whether a file is the job of heavy work.
+func (c *compactor) isLeftToOthers(f *file) bool {
+	return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.size)
 }
 
 // maxDeleted is the share of deleted rows from which on a file is written again without them, even if it is large.
@@ -103,7 +117,7 @@ func (c *compactor) worthClustering(files []*file) bool {
 
 // split splits the files of a partition into groups that are worth merging. They have old files before new ones.
 func (c *compactor) split(files []*file) (groups []*group) {
-	slices.SortFunc(files, byAge)
+	sortByAge(files)
 	most := c.o.TargetBytes
 	if len(c.sortedBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
 		most = max(most, c.o.CommitBytes/int64(c.o.Workers))

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// largeFiles has the files of a partition for which isLarge holds. They may be a million, and each version gives some
+// largeFiles has the large files of a partition. They may be a million, and each version gives some
 // of them a new deletion vector. Such a file takes the place of its predecessor, so a poll needn't arrange all again.
 type largeFiles struct {
 	files       []*file // in log order; some may be gone
@@ -48,16 +48,9 @@ func (l *largeFiles) arrange(wear func(*file) float64) {
 	if l.missing == 0 && l.replaced <= len(l.run)/rearrangeShare {
 		return
 	}
-	l.disarrange()
+	*l = largeFiles{files: slices.DeleteFunc(l.files, isGone)}
 	l.run, l.others = heaviestRun(l.files)
-	l.missing = 0
 	l.worn = slices.ContainsFunc(l.run, func(f *file) bool { return wear(f) >= 1 })
-}
-
-// disarrange frees the files that are gone, and forgets the arrangement.
-func (l *largeFiles) disarrange() {
-	files := slices.DeleteFunc(l.files, isGone)
-	*l = largeFiles{files: files, missing: len(files)}
 }
 
 func byLastKey(a, b *file) int {

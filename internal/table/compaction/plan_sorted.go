@@ -32,17 +32,13 @@ func runsOf(files []*file) (runs [][]*file) {
 	return runs
 }
 
-// isLarge reports whether a file may be one of the large ones. New ones have half of the target size or more.
-func (c *compactor) isLarge(f *file) bool {
-	return c.byKey && f.sorted && f.size >= c.o.TargetBytes/8*3
-}
-
 // A tree has the files of a partition.
 type tree struct {
 	*compactor
 	large  []*file // in the order of the key
 	recent []*file
 
+	partial   bool // the census may lack some large files, so the gaps between them prove nothing
 	mayBeWorn bool // otherwise no large file is worn out
 	oversized bool // a group that was due didn't fit into the temporary folder
 }
@@ -61,7 +57,7 @@ func (c *compactor) planSorted(p *partition) []*group {
 }
 
 func (c *compactor) treeOf(p *partition) *tree {
-	t := &tree{compactor: c}
+	t := &tree{compactor: c, partial: !c.part.hasWhole(p.key)}
 	if p.large != nil {
 		p.large.arrange(c.wear)
 	}
@@ -69,9 +65,9 @@ func (c *compactor) treeOf(p *partition) *tree {
 	switch {
 	case p.large == nil || c.lightOnly: // large files are heavy
 		small = c.available(p, small)
-	case c.excluded.concerns(p.key):
+	case c.excluded.limits(p.key):
 		var large []*file
-		large, small = divide(c.available(p, p.all()), c.isLarge)
+		large, small = divide(c.available(p, p.all()), isLarge)
 		t.large, t.recent = heaviestRun(large)
 		t.mayBeWorn = true
 	default:
@@ -112,7 +108,7 @@ func (t *tree) planCalled() *group {
 
 // areUntidy reports whether recent files should become one run.
 func (t *tree) areUntidy(recent []*file) bool {
-	_, small := divide(recent, t.isLarge)
+	_, small := divide(recent, isLarge)
 	untidy := func(f *file) bool { return !f.sorted || t.worthPurging(f) }
 	return len(small) > 1 || slices.ContainsFunc(recent, untidy) || len(runsOf(recent)) > 1
 }
@@ -127,7 +123,8 @@ func (t *tree) planCalledInParts() (groups []*group) {
 	if g.Files <= t.mostFiles {
 		return []*group{g}
 	}
-	for recent := range slices.Chunk(slices.SortedFunc(slices.Values(t.recent), byAge), t.mostFiles) {
+	sortByAge(t.recent)
+	for recent := range slices.Chunk(t.recent, t.mostFiles) {
 		if t.areUntidy(recent) {
 			groups = append(groups, newGroup(recent...))
 		}
@@ -150,7 +147,7 @@ func setOf(files []*file) map[*file]bool {
 
 // outgrown returns the large files below a sorted recent one, unless they are more than ratio times as large.
 func (t *tree) outgrown(f *file, ratio int64) []*file {
-	if !f.sorted {
+	if !f.sorted || t.partial {
 		return nil
 	}
 	below := t.below(f)
@@ -201,7 +198,7 @@ func (t *tree) rewrite(chosen map[*file]bool) *group {
 		if !chosen[f] {
 			continue
 		}
-		if i == 0 || !chosen[t.large[i-1]] {
+		if i == 0 || !chosen[t.large[i-1]] || t.partial && t.large[i-1].last < f.first {
 			g.regions = append(g.regions, region{from: t.startOf(i)})
 		}
 		r := &g.regions[len(g.regions)-1]
@@ -213,6 +210,9 @@ func (t *tree) rewrite(chosen map[*file]bool) *group {
 
 // startOf returns where the region of a large file begins: after the file before it, unless both share a key.
 func (t *tree) startOf(i int) string {
+	if t.partial {
+		return t.large[i].first
+	}
 	if i == 0 {
 		return ""
 	}
@@ -221,6 +221,9 @@ func (t *tree) startOf(i int) string {
 
 // endOf returns where the region of a large file ends: with the next file, or after the key that both share.
 func (t *tree) endOf(i int) string {
+	if t.partial {
+		return successor(t.large[i].last)
+	}
 	if i == len(t.large)-1 {
 		return ""
 	}
@@ -230,7 +233,9 @@ func (t *tree) endOf(i int) string {
 func successor(bound string) string { return bound + "\x00" }
 
 func groupOf(files []*file) *group {
-	return newGroup(slices.SortedFunc(slices.Values(files), byAge)...)
+	files = slices.Clone(files)
+	sortByAge(files)
+	return newGroup(files...)
 }
 
 // rewriteDue returns the group of the large files that are worn out or outgrown, or nil if there is none.
@@ -291,7 +296,7 @@ func (c *compactor) worthSorting(f *file) bool {
 // mergeRecent merges the smallest runs of recent rows if they are many, and the largest of them is no larger than the
 // others together. So each merge doubles the run of a row, and the number of runs is about their logarithm.
 func (t *tree) mergeRecent() *group {
-	large, small := divide(t.recent, t.isLarge)
+	large, small := divide(t.recent, isLarge)
 	runs := runsOf(large)
 	for _, f := range small {
 		runs = append(runs, []*file{f})

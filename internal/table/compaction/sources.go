@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // loadSources sets the sources of some groups, and returns the groups that still have any. The first commit of a plan
 // reads the plan's version. Later ones read the newest, because the index soon forgets old versions.
 func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bool) ([]*group, error) {
-	if !isFirst {
+	if _, hasNoIndex := c.listing.(fileindex.Whole); !isFirst && !hasNoIndex {
 		next, listing, err := c.beginWhere(ctx, c.o.Where)
 		if err != nil {
 			return nil, err
@@ -36,16 +37,41 @@ func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bo
 		path := fileindex.PathHash(add.Path)
 		byPath[path] = append(byPath[path], add)
 	}
-	var left []*group
-	for _, g := range groups {
-		if sources := sourcesOf(g, byPath); len(sources) > 0 {
-			g.setSources(sources)
-			left = append(left, g)
-		} else {
-			c.result.FilesLeft += g.Files
+	sources := make([][]*action.Add, len(groups))
+	for i, g := range groups {
+		sources[i] = sourcesOf(g, byPath)
+		if len(sources[i]) < g.Files && isFirst && !c.recounted {
+			return nil, errMiscounted
 		}
 	}
+	var left []*group
+	for i, g := range groups {
+		if len(sources[i]) < min(g.Files, 2) { // there is nothing to merge any more
+			c.result.FilesLeft += g.Files
+			c.expect(-g.Files, -g.Bytes)
+			continue
+		}
+		planned := g.Group
+		g.setSources(sources[i])
+		c.expect(g.Files-planned.Files, g.Bytes-planned.Bytes)
+		left = append(left, g)
+	}
 	return left, nil
+}
+
+// errMiscounted means that the version of a plan lacks one of its files. The index has then found a newer checkpoint
+// that spells the path differently, or that leaves out a file which Trino has removed.
+var errMiscounted = errors.New("the census has a file that the table lacks")
+
+// countAgain drops a plan after errMiscounted. A compactor does that once.
+func (c *compactor) countAgain(ctx context.Context, o Options, planned []*group) error {
+	c.recounted = true
+	c.unplan(planned, func(*group) bool { return true })
+	for _, g := range planned {
+		c.expect(-g.Files, -g.Bytes)
+	}
+	c.census.cursor = fileindex.Cursor{}
+	return c.begin(ctx, o)
 }
 
 // sourcesOf takes the adds of a group's files out of a map by the hashes of their paths. A table can have a path twice,

@@ -42,7 +42,8 @@ func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
 	}
 	for _, p := range probes {
 		const text = "%s is unreadable, and is left out for now: restore it, or let this user read it: %w"
-		c.excluded.add(subject{partition: g.partition, path: fileindex.PathHash(p.path)}, 0, errtext.Errorf(text, p.path, p.failure))
+		file := subject{partition: g.partition, path: fileindex.PathHash(p.path)}
+		c.excluded.add(file, 0, errtext.Errorf(text, p.path, p.failure))
 	}
 	return len(probes) > 0
 }

@@ -273,3 +273,21 @@ func TestPathIsRespelledAtTheVersionOfALookup(t *testing.T) {
 		wantIDs(t, open(t, store), 2, 9)
 	})
 }
+
+// A compaction plans with the old spellings, and finds out when it reads the adds.
+func TestCompactAfterARespellingMergesTheFiles(t *testing.T) {
+	run(t, "compact", func(t *testing.T) {
+		store := tableWithSpace(t)
+		table := open(t, store)
+		wantIDs(t, table, 1, 2)
+		writeCommit(t, store, 2, oldDeltaRS, withSpace+"2", row{8})
+		writeCommit(t, store, 3, oldDeltaRS, withSpace+"3", row{9})
+		check(table.Refresh(t.Context()))
+		respell(t, store, 3)
+		got := must(table.Compact(t.Context(), deltaskip.CompactOptions{}))
+		if got.FilesRemoved != 3 || got.FilesLeft != 0 || len(got.Groups) != 1 {
+			t.Errorf("got %+v", got)
+		}
+		wantIDs(t, open(t, store), 1, 2, 8, 9)
+	})
+}

@@ -3,6 +3,7 @@ package admin
 import (
 	"bufio"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -101,8 +102,12 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 		return err
 	}
 	out := compactJSON{DryRun: w.DryRun, Version: -1, Groups: []compactGroupJSON{}}
-	for _, g := range plan.Groups {
-		out.Groups = append(out.Groups, compactGroupJSON{byName(columns, g.Partition), g.Files, g.Bytes, g.DeletedRows})
+	var named map[string]*string // the groups of a partition follow each other, and may be a million
+	for i, g := range plan.Groups {
+		if i == 0 || !maps.Equal(g.Partition, plan.Groups[i-1].Partition) {
+			named = byName(columns, g.Partition)
+		}
+		out.Groups = append(out.Groups, compactGroupJSON{named, g.Files, g.Bytes, g.DeletedRows})
 	}
 	if w.DryRun || len(plan.Groups) == 0 {
 		return a.printCompact(&out, columns)
