@@ -3,6 +3,7 @@ package scan
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -157,9 +158,32 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 	return p, p.findFiles(ctx)
 }
 
+var errEnoughFiles = errors.New("the scan has enough files for its limit")
+
+// findFiles sets p.files. A scan with a limit stops a selection of several parts once it has enough files. The log's
+// numbers of rows may be false, so a file with matches counts as only one row.
 func (p *plan) findFiles(ctx context.Context) error {
-	files, err := p.version.Files(ctx, p.where)
-	p.files = slices.Clone(files) // the plan reorders and removes files
+	var withMatches int64
+	err := p.version.eachPart(ctx, p.where, func(part []File, first bool) error {
+		if first {
+			withMatches = 0
+			p.files = nil
+		}
+		if p.Limit > 0 && withMatches >= p.Limit {
+			return errEnoughFiles
+		}
+		p.files = append(p.files, part...) // a copy, because the plan reorders and removes files
+		for i := 0; i < len(part) && withMatches < p.Limit; i++ {
+			if matches, _ := p.matchesIn(part[i]); matches > 0 {
+				withMatches++
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, errEnoughFiles) {
+		p.version.FileCount = nil // the other files were not skipped by their statistics
+		return nil
+	}
 	return err
 }
 
