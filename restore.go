@@ -57,6 +57,8 @@ var ErrFilesGone = conflict.ErrFilesGone
 // With the table property deltaskip.autoVacuum, a version is rejected with that error from ten minutes before its files
 // expire.
 //
+// If the commit would exceed [deltalog.Options].MaxCommitBytes, the error matches [action.ErrLimit], also in a dry run.
+//
 // A restore conflicts with every other commit. If it keeps losing, the writers that use this library wait for it.
 //
 //	result, err := table.Restore(ctx, deltaskip.RestoreOptions{Time: time.Now().Add(-time.Hour)})
@@ -136,24 +138,31 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		return nil, err
 	}
 	defer now.Close()
+	size := r.t.state.NewCommitSize() // beyond its limit, files are only counted for the refusal
 	restore := func(a *Add) {
 		r.result.FilesRestored++
 		r.result.BytesRestored += a.Size
 		a.DataChange = true
-		adds = append(adds, a)
+		if size.Add(a) {
+			adds = append(adds, a)
+		}
 	}
 	at := r.t.state.Now().UnixMilli()
 	var removed []string
 	remove := func(a *Add) {
 		r.result.FilesRemoved++
 		r.result.BytesRemoved += a.Size
-		if !r.o.DryRun {
+		removal := a.Removal(&at, true)
+		if size.Add(removal) && !r.o.DryRun {
 			removed = append(removed, a.Path)
-			txn.Actions = append(txn.Actions, a.Removal(&at, true))
+			txn.Actions = append(txn.Actions, removal)
 		}
 	}
 	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove)
 	if err != nil {
+		return nil, err
+	}
+	if err := size.Err(); err != nil {
 		return nil, err
 	}
 	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}

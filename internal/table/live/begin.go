@@ -130,7 +130,7 @@ func (s *State) filesAt(
 
 // selectionFailure returns the error of a selection for the user.
 func selectionFailure(err error) error {
-	if _, refused := errors.AsType[*tooManyRemoves](err); refused {
+	if _, refused := errors.AsType[*tooManyFiles](err); refused {
 		return errtext.Errorf("deltaskip: %w", err)
 	}
 	return errtext.Errorf("deltaskip: finding the files that may match: %w", err)

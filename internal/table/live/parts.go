@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,20 +10,18 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // Statistics take most of an add's memory, and only a commit that adds the file again needs them. So a large selection
 // comes in parts, and after the first part its adds are trimmed: their statistics have only the number of rows, and
 // they share their partition values. Callers must not change these.
 
-// A Need says what a caller does with the files that it selects. The zero value is that of a reader. Where a pointer is
-// nil, the caller gets whole adds, which it may change.
+// A Need describes what a caller does with the files that it selects. The zero value suits a reader. A nil *Need asks
+// for whole adds, which the caller may change.
 type Need struct {
 	// Stats reports whether an add must stay whole; nil means that none must.
 	Stats func(params.File) bool
@@ -39,7 +36,7 @@ func MayBeTrimmed(f params.File) bool { return f.Stats == onlyRows(f.Stats) }
 // A PartVisitor is like a [fileindex.PartVisitor].
 type PartVisitor = func(part []params.File, first bool) error
 
-// collect returns all files that each visits.
+// collect returns the files of all parts of a selection.
 func collect(each func(PartVisitor) error) (files []params.File, _ error) {
 	err := each(func(part []params.File, first bool) error {
 		if first {
@@ -126,7 +123,7 @@ func onlyRows(stats string) string {
 // A Trimmer trims adds. It has one map of values for each partition, because even a map of one value takes 300 bytes.
 type Trimmer map[string]map[string]*string
 
-// Trim leaves an add what a reader or a remove needs.
+// Trim reduces an add to what a reader or a remove needs.
 func (t Trimmer) Trim(add *action.Add) {
 	add.Stats = onlyRows(add.Stats)
 	add.PartitionValues = t.share(add.PartitionValues)
@@ -136,71 +133,30 @@ func (t Trimmer) share(values map[string]*string) map[string]*string {
 	if values == nil {
 		return nil
 	}
-	var key []byte
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		key = appendText(key, name)
-		if value := values[name]; value != nil {
-			key = appendText(append(key, '='), *value)
-		}
-	}
-	if shared, ok := t[string(key)]; ok {
+	key := PartitionKey(values)
+	if shared, ok := t[key]; ok {
 		return shared
 	}
-	t[string(key)] = values
+	t[key] = values
 	return values
 }
 
-// appendText appends a text after its length, so that different lists of texts stay different.
-func appendText(key []byte, text string) []byte {
-	key = strconv.AppendInt(key, int64(len(text)), 10)
-	return append(append(key, ':'), text...)
-}
-
-// checkRemoves refuses to remove the files of which all rows match, if no check or index could read the commit. It
-// keeps no file, so the refusal costs no memory. It counts neither tags nor other actions, so it never refuses a commit
-// that would fit.
-func (s *State) checkRemoves(ctx context.Context, version int64, program *vectorized.Program) error {
-	snapshot, err := s.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version})
-	if err != nil {
-		return err
+// PartitionKey is equal for files whose partition values are written the same. It is a list of "name"="value", each
+// followed by a comma. A NULL has no text.
+func PartitionKey(values map[string]*string) string {
+	if len(values) == 0 {
+		return ""
 	}
-	defer snapshot.Close() // only read: nothing is lost when closing fails
-	var files, bytes int64
-	var line []byte
-	err = fileindex.List(ctx, snapshot, program, func(f *storedadds.File, verdict vectorized.Verdict) error {
-		if verdict != vectorized.All {
-			return nil
+	var key []byte
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		key = append(strconv.AppendQuote(key, name), '=')
+		if v := values[name]; v != nil {
+			key = strconv.AppendQuote(key, *v)
 		}
-		add := &action.Add{
-			Path: f.Path, Size: f.Size, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector,
-			BaseRowID: f.BaseRowID, DefaultRowCommitVersion: f.DefaultRowCommitVersion,
-		}
-		line = action.Append(line[:0], params.File{Add: add}.Remove())
-		files++
-		bytes += int64(len(line) + len("\n"))
-		return nil
-	})
-	limit := logOps.Options(s.log).MaxCommitBytes
-	if err != nil || bytes <= limit {
-		return err
+		key = append(key, ',')
 	}
-	return &tooManyRemoves{files: files, limit: &action.LimitError{
-		What: "a commit", Size: bytes, Unit: "bytes", Max: limit, Option: "MaxCommitBytes",
-	}}
+	return string(key)
 }
-
-// tooManyRemoves is the refusal of a change whose commit would exceed a limit.
-type tooManyRemoves struct {
-	files int64
-	limit *action.LimitError
-}
-
-func (e *tooManyRemoves) Error() string {
-	return fmt.Sprintf("removing %d files takes %v: change fewer files at a time, "+
-		"or raise the limit for every program that uses the table", e.files, e.limit)
-}
-
-func (e *tooManyRemoves) Unwrap() error { return e.limit }
 
 // BeginChangeFor is like [Call.BeginChange] for a caller with a need, which may be nil.
 func (c *Call) BeginChangeFor(

@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
@@ -156,6 +159,45 @@ func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
 
 // The log says that all rows of a file match, so its add is trimmed. The file keeps a row, and needs its statistics.
 func TestLargeDeleteKeepsTheStatisticsOfAMarkedFile(t *testing.T) {
+	const where = "id >= 0"
+	t.Run("delete", func(t *testing.T) {
+		checkMarkedFile(t, func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
+			return table.Delete(t.Context(), where)
+		})
+	})
+	t.Run("transaction", func(t *testing.T) {
+		checkMarkedFile(t, func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
+			return table.Transact(t.Context(), func(tx *deltaskip.Tx) error {
+				_, err := tx.Delete(t.Context(), where)
+				return err
+			})
+		})
+	})
+	t.Run("overwrite", func(t *testing.T) {
+		checkMarkedFile(t, func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
+			columns := arrow.NewSchema([]arrow.Field{
+				{Name: "id", Type: arrow.PrimitiveTypes.Int64},
+				{Name: "note", Type: arrow.BinaryTypes.String},
+				{Name: "day", Type: arrow.PrimitiveTypes.Int32},
+			}, nil)
+			text := strings.NewReader(`[{"id":1,"note":"new","day":1}]`)
+			batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, columns, text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer batch.Release()
+			oneRow := func(yield func(arrow.RecordBatch, error) bool) { yield(batch, nil) }
+			got, err := table.Overwrite(t.Context(), deltaskip.OverwriteOptions{Where: where}, oneRow)
+			if got.RowsInserted != 1 {
+				t.Errorf("inserted %d rows, want 1", got.RowsInserted)
+			}
+			return got, err
+		})
+	})
+}
+
+// checkMarkedFile runs a change that removes the rows with id >= 0, where the bounds of one file hide a negative id.
+func checkMarkedFile(t *testing.T, run func(*deltaskip.Table) (deltaskip.ChangeResult, error)) {
 	ctx := t.Context()
 	store, rows := crowdedLog{seed: *firstSeed, files: manyFiles, checkpointed: true}.write(t)
 	table := openCrowded(t, store, deltaskip.Options{})
@@ -169,11 +211,14 @@ func TestLargeDeleteKeepsTheStatisticsOfAMarkedFile(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got := must(openCrowded(t, store, deltaskip.Options{}).Delete(ctx, "id >= 0"))
+	got := must(run(openCrowded(t, store, deltaskip.Options{})))
 	if got.RowsDeleted != rows+1 || got.FilesRemoved != manyFiles || got.FilesMarked != 1 {
 		t.Fatalf("deleted %d rows, removed %d files, and marked %d", got.RowsDeleted, got.FilesRemoved, got.FilesMarked)
 	}
 	for add := range got.Committed.Written.Adds() {
+		if add.DeletionVector == nil {
+			continue
+		}
 		var stats struct{ MaxValues dayRow }
 		if err := json.Unmarshal([]byte(add.Stats), &stats); err != nil || stats.MaxValues.Note != "stays" {
 			t.Errorf("the marked file has the statistics %s", add.Stats)
@@ -202,13 +247,76 @@ func TestRemovesBeyondTheLimitOfACommitAreRefused(t *testing.T) {
 	}
 }
 
+func TestRestoreBeyondTheLimitOfACommitIsRefused(t *testing.T) {
+	const limit = 4 << 10
+	ctx := t.Context()
+	store := &storetest.Mem{}
+	table := must(deltaskip.CreateFor[dayRow](ctx, store, deltaskip.Definition{PartitionBy: []string{"day"}},
+		deltaskip.Options{NoMaintenance: true}))
+	defer table.Close()
+	rows := make([]dayRow, 50)
+	for i := range rows {
+		rows[i].Day = int32(i)
+	}
+	must(deltaskip.AppendRows(ctx, table, rows))
+	for _, version := range []int64{0, 1} { // the first restore removes all files, and the second adds them
+		must(maintenance.Checkpoint(ctx, deltalog.Open(store, deltalog.Options{}), maintenance.CheckpointOptions{}))
+		limited := openCrowded(t, store, deltaskip.Options{Log: deltalog.Options{MaxCommitBytes: limit}})
+		var counted int64
+		for _, dryRun := range []bool{true, false} {
+			_, err := limited.Restore(ctx, deltaskip.RestoreOptions{Version: &version, DryRun: dryRun})
+			refusal, ok := errors.AsType[*action.LimitError](err)
+			if !ok || !strings.Contains(err.Error(), "changing 50 files") {
+				t.Fatalf("version %d, dry run %t: got %v", version, dryRun, err)
+			}
+			counted = refusal.Size
+		}
+		done := must(table.Restore(ctx, deltaskip.RestoreOptions{Version: &version}))
+		if size := done.Written.Entry.Size; done.Version != version+2 || size < counted {
+			t.Errorf("version %d has %d bytes, and the refusal counted %d", done.Version, size, counted)
+		}
+	}
+}
+
+// Damage late in a checkpoint shows after some parts, and the selection begins again. No file may count twice.
+func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
+	const (
+		files      = 2 * manyFiles
+		checkpoint = "_delta_log/00000000000000000001.checkpoint.parquet"
+	)
+	ctx := t.Context()
+	store, rows := crowdedLog{seed: *firstSeed, files: files, checkpointed: true}.write(t)
+	data, _, err := store.Get(ctx, checkpoint, math.MaxInt32)
+	if err != nil {
+		t.Fatal(err)
+	}
+	damaged := slices.Clone(data)
+	clear(damaged[len(damaged)*9/10:][:64])
+	if err := store.Put(ctx, checkpoint, damaged); err != nil {
+		t.Fatal(err)
+	}
+	open := func() *deltaskip.Table { return openCrowded(t, store, deltaskip.Options{}) }
+	if n := must(open().Count(ctx, deltaskip.Query{})); n != rows {
+		t.Errorf("counted %d rows, want %d", n, rows)
+	}
+	if n := must(tryDeletion(t, open(), func() {})); n != files {
+		t.Errorf("the dry run saw %d of %d files", n, files)
+	}
+	if got := must(open().Delete(ctx, "true")); got.RowsDeleted != rows || got.FilesRemoved != files {
+		t.Errorf("deleted %d rows of %d files, want %d of %d", got.RowsDeleted, got.FilesRemoved, rows, files)
+	}
+}
+
 // tryDeletion makes a dry run that deletes all rows, and returns the number of files.
 func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files int, err error) {
 	work := change.OwnDeletion(conflict.Read{SQL: "true"})
 	work.Find = func(context.Context, *change.View, change.File, func(*datafile.Rows) error) (change.Marks, error) {
 		return change.Marks{}, nil
 	}
-	tried := func(_ context.Context, _ *change.View, part []change.File, _ bool) ([]change.File, error) {
+	tried := func(_ context.Context, _ *change.View, part []change.File, first bool) ([]change.File, error) {
+		if first {
+			files = 0
+		}
 		files += len(part)
 		afterPart()
 		return part, nil
