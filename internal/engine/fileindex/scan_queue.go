@@ -76,7 +76,7 @@ func (s *scanQueue) begin(ctx context.Context, at Version, cause error) (end fun
 
 // tell reports a selection that has scanned, by itself or in a shared pass.
 func (s *scanQueue) tell(ctx context.Context, at Version, cause error, began time.Time) {
-	if s.report != nil && !errors.Is(cause, errManyFiles) { // so many adds come from the log in any case
+	if s.report != nil && !errors.Is(cause, errManyFiles) { // a large selection streams by design
 		s.report(ctx, ScanReport{Version: at.Number, Reason: reasonOf(cause), Duration: time.Since(began)})
 	}
 }

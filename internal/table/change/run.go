@@ -254,8 +254,8 @@ func (x *execution) need() *live.Need {
 	return &live.Need{Removes: true, Stats: func(f File) bool { return !f.AllMatch || x.misjudged[f.Path] }}
 }
 
-// noteMisjudged reports whether the commit would add a file again whose statistics may be trimmed. That takes false
-// statistics. The next selection keeps the add whole, and the edits stay valid.
+// noteMisjudged reports whether the commit would write a trimmed add back to the log. This happens only if the file's
+// statistics are false. The caller then selects again, and gets that add whole. The edits stay valid.
 func (x *execution) noteMisjudged(files []File) (found bool) {
 	need := x.need()
 	if need == nil {

@@ -39,7 +39,7 @@ type Work struct {
 	keepsRowIDs   bool // rows that take the place of others have their ids
 	callsMatching bool // Find begins with [View.Matching] for the first read, and ends if no row matches
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
-	takesMatches  bool // every row that its reads match goes, and no program sees its adds: see [execution.need]
+	takesMatches  bool // it removes every matching row, and no program sees its adds: see [execution.need]
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes
 	// tried makes the work a dry run, unless it is nil: see [DryRun].
 	tried func(ctx context.Context, v *View, part []File, first bool) (removed []File, err error)

@@ -92,7 +92,7 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 	o.DryRun = true
 	plan, err := t.Compact(cmd.Context(), o)
 	if err == nil && len(plan.Groups) > 0 {
-		err = t.CheckRemoves(cmd.Context())
+		err = t.CheckCommit(cmd.Context())
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

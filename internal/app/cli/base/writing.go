@@ -176,8 +176,8 @@ func (e tableError) Error() string {
 }
 func (e tableError) Unwrap() error { return e.err }
 
-// CheckRemoves returns the error with which the table would refuse any commit. It writes nothing.
-func (t *Writable) CheckRemoves(ctx context.Context) error {
+// CheckCommit returns the error with which the table would refuse any commit. It writes nothing.
+func (t *Writable) CheckCommit(ctx context.Context) error {
 	txn, err := t.Begin(ctx)
 	if err != nil {
 		return err

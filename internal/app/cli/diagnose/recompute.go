@@ -48,7 +48,7 @@ func (a *app) recomputeStats(ctx context.Context, dir string, f statsFlags) erro
 		return err
 	}
 	defer w.Close()
-	if err := w.CheckRemoves(ctx); err != nil { // before hours of reading
+	if err := w.CheckCommit(ctx); err != nil { // before hours of reading
 		return w.Explain(err)
 	}
 	s, err := w.Log.Snapshot(ctx, deltalog.SnapshotOptions{})

@@ -43,11 +43,12 @@ func (a *app) planDelete(
 		return change.Marks{}, err
 	}
 	var out *deleteJSON
-	sumUp := func(ctx context.Context, v *change.View, part []change.File, first bool) (changed []change.File, _ error) {
+	sumUp := func(ctx context.Context, v *change.View, part []change.File, first bool) ([]change.File, error) {
 		defer clear(found)
 		if first {
 			out = &deleteJSON{DryRun: true, Version: v.Txn.ReadVersion}
 		}
+		var changed []change.File
 		for _, f := range part {
 			planned := found[f.Key()]
 			if planned.rows <= 0 {
