@@ -38,7 +38,7 @@ type Follower interface {
 	Remove(file uint64) // by [FileHash]; the follower may never have had the file
 	// NeedsRecords reports whether to read the statistics of a file whose outline lacks the number of rows.
 	NeedsRecords(outline *action.Add) bool
-	// Add adds a file, or replaces the one with the same [FileHash]. The outline may be a whole add.
+	// Add adds a file. Any earlier add with the same [FileHash] was removed before. The outline may be a whole add.
 	Add(outline *action.Add, ref Ref)
 }
 

@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -103,8 +104,7 @@ func (u *update) NeedsRecords(add *action.Add) bool {
 
 func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 	s := u.census
-	u.Remove(ref.File)
-	if s.newest == nil || add.ModificationTime >= s.newest.ModificationTime {
+	if s.newest == nil || isNewer(add, s.newest) {
 		s.newest = add
 	}
 	f := u.fileOf(add)
@@ -120,6 +120,7 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 		p.lacksUnsorted = true
 		return
 	}
+	u.Remove(ref.File) // a checkpoint may list a file twice
 	kept := new(f)
 	kept.partition = s.partition(key)
 	// Paths only order files of the same age, so they aren't worth much memory.
@@ -135,6 +136,11 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 		u.shrinkPart()
 		u.getsAll = true
 	}
+}
+
+// isNewer orders files as a group does, so the newest file is not the first of its group.
+func isNewer(a, b *action.Add) bool {
+	return cmp.Or(cmp.Compare(a.ModificationTime, b.ModificationTime), cmp.Compare(a.Path, b.Path)) > 0
 }
 
 // pathShare is the share of its limit, as a divisor, up to which a census keeps all paths.

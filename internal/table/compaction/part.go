@@ -102,11 +102,19 @@ func (c *compactor) shrinkPart() {
 	var end *position
 	for i, p := range partitions {
 		files := slices.DeleteFunc(slices.Concat(p.all(), p.parked), isGone)
-		if end == nil {
-			end, room = endIn(p.key, files, room, i == 0)
+		bytes := partitionBytes + int64(len(p.key))
+		for _, f := range files {
+			bytes += f.memory()
 		}
-		if end == nil {
+		switch {
+		case end != nil:
+		case bytes <= room || i == 0 && len(files) < 2: // each part has a file, so that the job ends
+			room -= bytes
 			continue
+		case i == 0:
+			end = new(quantile(files, float64(room)/float64(bytes)))
+		default:
+			end = new(startOf(p.key))
 		}
 		for _, f := range files {
 			if positionOf(p.key, f).compare(*end) >= 0 {
@@ -122,21 +130,21 @@ func (c *compactor) shrinkPart() {
 	}
 }
 
-// endIn returns where a part ends if the files of a partition exceed some room, and otherwise the room that is left.
-func endIn(partition string, files []*file, room int64, isFirst bool) (end *position, left int64) {
-	if isFirst {
-		slices.SortFunc(files, func(a, b *file) int { return positionOf("", a).compare(positionOf("", b)) })
+// quantile returns the position before which about a share of some files are, and at least one. Sorting a million files
+// would take longer than reading them, so it sorts a sample.
+func quantile(files []*file, share float64) position {
+	const samples = 4096
+	var sample []position
+	for i := 0; i < len(files); i += max(len(files)/samples, 1) {
+		sample = append(sample, positionOf(files[i].partition.key, files[i]))
 	}
-	room -= partitionBytes + int64(len(partition))
-	for i, f := range files {
-		room -= f.memory()
-		switch {
-		case room >= 0:
-		case !isFirst:
-			return new(startOf(partition)), 0
-		case i > 0: // each part has a file, so that the job ends
-			return new(positionOf(partition, f)), 0
-		}
-	}
-	return nil, room
+	slices.SortFunc(sample, position.compare)
+	return sample[max(int(share*float64(len(sample))), 1)]
 }
+
+// leavesRest reports whether the next part goes on within a partition.
+func (p *part) leavesRest(partition string) bool {
+	return p.to != nil && p.to.compare(startOf(partition)) > 0 && p.to.partition == partition
+}
+
+func byPosition(a, b *file) int { return positionOf("", a).compare(positionOf("", b)) }

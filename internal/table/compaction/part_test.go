@@ -164,3 +164,26 @@ func TestLastingCensusKeepsToTheLimitOfTheIndex(t *testing.T) {
 		t.Errorf("the census takes %d bytes", c.census.bytes)
 	}
 }
+
+// Each group has two files, so a part with an odd number would leave one out. Invariant 11.
+func TestPartsHaveTheGroupsOfOnePlan(t *testing.T) {
+	l := newBareLog(t, allcases.Seed(), unordered, target)
+	var adds []action.Action
+	for n := range 3000 {
+		adds = append(adds, l.newFile(fmt.Sprint(n/1000), target/2-1))
+	}
+	l.random.Shuffle(len(adds), func(i, k int) { adds[i], adds[k] = adds[k], adds[i] })
+	l.commit(adds...)
+	l.open(live.Options{})
+	for range 10 {
+		LimitMemory(t, 10<<10+l.random.Int64N(200<<10), 100)
+		var got totals
+		groups := check(Run(t.Context(), l.state.Table(), Options{DryRun: true})).Groups
+		for _, g := range groups {
+			got = got.plus(g)
+		}
+		if got.files != int64(len(adds)) || len(groups) != len(adds)/2 {
+			t.Errorf("%d groups have %+v", len(groups), got)
+		}
+	}
+}

@@ -117,7 +117,13 @@ func (c *compactor) worthClustering(files []*file) bool {
 
 // split splits the files of a partition into groups that are worth merging. They have old files before new ones.
 func (c *compactor) split(files []*file) (groups []*group) {
-	sortByAge(files)
+	// The last group of a divided partition goes to the next part. So a call has the groups that it would have in one.
+	carriesOn := !c.automatic && len(files) > 0 && c.part.leavesRest(files[0].partition.key)
+	if carriesOn {
+		slices.SortFunc(files, byPosition)
+	} else {
+		sortByAge(files)
+	}
 	most := c.o.TargetBytes
 	if len(c.sortedBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
 		most = max(most, c.o.CommitBytes/int64(c.o.Workers))
@@ -139,7 +145,11 @@ func (c *compactor) split(files []*file) (groups []*group) {
 		sources = append(sources, f)
 		live += size
 	}
-	finish()
+	if carriesOn && sources[0] != files[0] {
+		c.part.endAt(positionOf(sources[0].partition.key, sources[0]))
+	} else {
+		finish()
+	}
 	return groups
 }
 

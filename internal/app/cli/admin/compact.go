@@ -101,7 +101,7 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 	if err != nil {
 		return err
 	}
-	out := compactJSON{DryRun: w.DryRun, Version: -1, Groups: []compactGroupJSON{}}
+	out := compactJSON{DryRun: w.DryRun, Version: -1, Groups: make([]compactGroupJSON, 0, len(plan.Groups))}
 	var named map[string]*string // the groups of a partition follow each other, and may be a million
 	for i, g := range plan.Groups {
 		if i == 0 || !maps.Equal(g.Partition, plan.Groups[i-1].Partition) {
