@@ -247,6 +247,9 @@ func (t *Table) autoCompact(ctx context.Context, auto *compaction.Auto, version 
 // Compact leaves out unreadable files, partitions that it may not write, and sorts that lack temporary space. It merges
 // the rest, and then returns the first such error.
 //
+// Its memory doesn't grow with the table. If too many files are small, it merges them in parts and in several commits,
+// and may leave more files than one pass over all would. The next call merges those.
+//
 // If another compaction takes all its files in a table with deletion vectors, Compact starts over once. It first waits
 // up to half a minute for automatic compactions, which then pause.
 //

@@ -28,7 +28,8 @@ type CompactOptions struct {
 	// because writers may still ask where their rows went. A process that is killed leaves nothing there.
 	TempDir string
 	// CommitBytes is the size of merged files after which they are committed, before the next ones are made; 0 means 4
-	// GiB. Files that are sorted together are committed together.
+	// GiB. Files that are sorted together are committed together. A commit also ends at as many files as the table's
+	// MaxCacheBytes allows, which is 40,960 by default.
 	CommitBytes int64
 	Workers     int              // files that are made at once; 0 means GOMAXPROCS, up to 4 if memory allows
 	Files       datafile.Options // how files are written. Its sizes of files are ignored
@@ -42,13 +43,13 @@ type CompactOptions struct {
 
 // CompactProgress tells how far a compaction has come.
 type CompactProgress struct {
-	Files, FilesDone int // small files
+	Files, FilesDone int // small files. The totals can change while a call goes on
 	Bytes, BytesDone int64
 }
 
 // A CompactGroup is a set of files of one partition whose rows are put together.
 type CompactGroup struct {
-	Partition   map[string]*string // as in the log
+	Partition   map[string]*string // as in the log. The groups of a partition may share it
 	Files       int
 	Bytes       int64
 	DeletedRows int64 // that the files still have, with deletion vectors

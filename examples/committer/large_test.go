@@ -22,7 +22,7 @@ import (
 
 var oldFiles = flag.Int("files", 2000, "TestLargeTable begins with so many files")
 
-// oldFile returns the add of a file as the service's own compactions leave it. Its ids are negative, and it has no data.
+// oldFile returns an add as the service's own compactions leave it. Its ids are negative, and its file has no data.
 func oldFile(n int) *action.Add {
 	first, last := int64(-n-1)*rowsPerFile, int64(-n)*rowsPerFile-1
 	key := func(id int64) string {

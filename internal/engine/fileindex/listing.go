@@ -17,16 +17,16 @@ import (
 // An outline is an add without statistics, apart from the number of rows. Outlines share their maps, so callers must
 // not change them.
 type Listing interface {
-	// Follow tells a follower what has changed since a cursor, and moves the cursor on. If it can't tell that, it resets
-	// the follower, and adds all files. After an error, the cursor is valid for what the follower has been told.
+	// Follow tells a follower what has changed since a cursor, and moves the cursor on. If it can't tell that, it
+	// resets the follower, and adds all files. After an error, the cursor is valid for what the follower has been told.
 	//
 	// The result only guides. It may have a file that a newer checkpoint lacks.
 	Follow(ctx context.Context, cursor *Cursor, to Follower) error
 	// Adds returns the whole adds that the version has for the paths of some files, whatever their deletion vectors are
 	// by now. Invariant 1 holds for them. The files were all in the version of the cursor, which is no later.
 	Adds(ctx context.Context, cursor Cursor, files []Ref) ([]*action.Add, error)
-	// Keep stores an owner's state of some size, and Kept returns it. The index keeps that of one owner, and may drop it
-	// at any time. Room returns the limit of the index, by which the state should be sized.
+	// Keep stores an owner's state of some size, and Kept returns it. The index keeps that of one owner, and may drop
+	// it at any time. Room returns the limit of the index, by which the state should be sized.
 	Keep(owner, state any, bytes int64)
 	Kept(owner any) any
 	Room() int64

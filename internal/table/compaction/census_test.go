@@ -102,8 +102,7 @@ func (l *bareLog) compare(c *compactor, groups []*group) {
 	}
 	model := &released{c: c}
 	if got, want := textOf(groups), textOf(model.choose(adds)); got != want {
-		l.t.Fatalf("version %d, automatic %t, light %t, %+v:\n%s\nwant\n%s", l.version, c.automatic, c.lightOnly, c.o, got,
-			want)
+		l.t.Fatalf("version %d, light %t, %+v:\n%s\nwant\n%s", l.version, c.lightOnly, c.rules(), got, want)
 	}
 	if c.needsCompact && !model.needsCompact {
 		l.t.Fatalf("version %d asks for a call of Compact", l.version)
@@ -141,7 +140,8 @@ func TestPlansAreThoseOfTheReleasedRules(t *testing.T) {
 				if r.IntN(4) > 0 {
 					continue
 				}
-				o := Options{Purge: r.IntN(3) == 0, KeepOrder: r.IntN(4) == 0, CommitBytes: r.Int64N(4) << 30, Workers: 2}
+				o := Options{Purge: r.IntN(3) == 0, KeepOrder: r.IntN(4) == 0, Workers: 2}
+				o.CommitBytes = r.Int64N(4) << 30
 				if r.IntN(3) == 0 {
 					o.Where = "p IS NOT NULL"
 				}

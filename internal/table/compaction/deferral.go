@@ -10,7 +10,7 @@ import (
 const maxDeferral = time.Minute
 
 // defers reports whether a process puts off the first poll of its [Auto], given its first version and the number of
-// files that it has added. That poll loads all files, and a process may live for one commit. So a new process polls
+// files that it has added. That poll reads all files, and a process may live for one commit. So a new process polls
 // with the chance 1 in pollEvery for each file. Many such processes then poll as often as one that stays.
 func defers(first, added int64) bool {
 	return added > 0 && added <= lotOf(first) // a process that has added nothing only maintains the table

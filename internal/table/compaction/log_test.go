@@ -52,8 +52,9 @@ func newBareLog(t testing.TB, seed uint64, order int, targetBytes int64) *bareLo
 	l := &bareLog{t: t, random: rand.New(rand.NewPCG(seed, 139)), store: &storetest.Mem{}, version: -1}
 	l.bucket = bucket.Over(l.store)
 	m := &action.Metadata{
-		ID: "bare", Format: action.Format{Provider: "parquet"}, SchemaString: bareSchema, PartitionColumns: []string{"p"},
-		Configuration: map[string]string{"delta.targetFileSize": fmt.Sprint(targetBytes)},
+		ID: "bare", Format: action.Format{Provider: "parquet"}, SchemaString: bareSchema,
+		PartitionColumns: []string{"p"},
+		Configuration:    map[string]string{"delta.targetFileSize": fmt.Sprint(targetBytes)},
 	}
 	actions := []action.Action{m, &action.Protocol{
 		MinReaderVersion: 3, MinWriterVersion: 7, ReaderFeatures: []string{"deletionVectors"},
@@ -131,7 +132,8 @@ func (l *bareLog) adds() (adds []*action.Add) {
 func (l *bareLog) checkpoint(stats checkpoint.StatsForm) {
 	s := l.snapshot()
 	defer s.Close()
-	check(checkpoint.Write(l.t.Context(), l.store, check(s.State(l.t.Context())), checkpoint.WriteOptions{Stats: stats}))
+	state := check(s.State(l.t.Context()))
+	check(checkpoint.Write(l.t.Context(), l.store, state, checkpoint.WriteOptions{Stats: stats}))
 }
 
 // rowBytes is the size of a row in a bareLog.
@@ -164,7 +166,8 @@ func (l *bareLog) marked(add *action.Add, share float64) *action.Add {
 	again.Tags = maps.Clone(add.Tags)
 	rows := int64(share * float64(add.Size/rowBytes+1))
 	again.DeletionVector = &action.DeletionVector{
-		StorageType: "u", PathOrInlineDV: fmt.Sprint(l.names), SizeInBytes: int32(min(20*rows, 1<<30)), Cardinality: rows,
+		StorageType: "u", PathOrInlineDV: fmt.Sprint(l.names), Cardinality: rows,
+		SizeInBytes: int32(min(20*rows, 1<<30)),
 	}
 	return &again
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -98,14 +97,6 @@ func (c *compactor) addsIn(ctx context.Context, listing fileindex.Listing, group
 		}
 	}
 	return listing.Adds(ctx, c.plannedAt, refs)
-}
-
-// beginWhere returns a transaction, and the listing of the partitions that a predicate chooses.
-func (c *compactor) beginWhere(ctx context.Context, where string) (*conflict.Transaction, fileindex.Listing, error) {
-	if where == "" {
-		where = "true"
-	}
-	return c.call.BeginListing(ctx, conflict.Read{SQL: where})
 }
 
 // filesOf returns the sources of a group as a plan would see them, and the add of each.
