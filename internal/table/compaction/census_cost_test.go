@@ -76,7 +76,7 @@ type cost struct {
 // costOfPolls writes and polls for a while, and commits what is due. A tenth of the old files are unreadable.
 func (b *busyTable) costOfPolls() (total cost) {
 	for _, add := range b.untouched[:len(b.untouched)/10] {
-		file := subject{partition: partitionKey(add.PartitionValues), path: fileindex.PathHash(add.Path)}
+		file := subject{partition: live.PartitionKey(add.PartitionValues), path: fileindex.PathHash(add.Path)}
 		b.excluded.add(file, 0, leaf.ErrCorrupt)
 	}
 	b.commit(b.newFile("hot", 1))

@@ -160,7 +160,7 @@ func TestPartitionKeysKeepTheirValues(t *testing.T) {
 		{`a="b",`: new(`",c=`), "": nil, "z": new("\xff\x00é")},
 	} {
 		same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
-		if key := partitionKey(values); !maps.EqualFunc(partitionValues(key), values, same) {
+		if key := live.PartitionKey(values); !maps.EqualFunc(partitionValues(key), values, same) {
 			t.Errorf("%s gives %v", key, partitionValues(key))
 		}
 	}

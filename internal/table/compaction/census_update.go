@@ -9,11 +9,12 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // updateCensus brings the census up to the version of the listing.
 func (c *compactor) updateCensus(ctx context.Context) error {
-	ctx, end := labels.Begin(ctx, labels.Compact, c.table.Name, c.txn.Metadata)
+	ctx, end := labels.Begin(ctx, labels.Select, c.table.Name, c.txn.Metadata)
 	defer end()
 	c.openCensus()
 	defer c.chargeCensus()
@@ -99,7 +100,7 @@ func (u *update) NeedsRecords(add *action.Add) bool {
 		return false
 	}
 	f := u.fileOf(add)
-	return !u.hasEnoughUnsorted(u.census.partitions[partitionKey(add.PartitionValues)], &f)
+	return !u.hasEnoughUnsorted(u.census.partitions[live.PartitionKey(add.PartitionValues)], &f)
 }
 
 func (u *update) Add(add *action.Add, ref fileindex.Ref) {
@@ -112,7 +113,7 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
 		return
 	}
-	key := partitionKey(add.PartitionValues)
+	key := live.PartitionKey(add.PartitionValues)
 	if !u.belongs(key, &f) {
 		return
 	}

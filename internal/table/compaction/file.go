@@ -2,7 +2,6 @@ package compaction
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,23 +121,7 @@ func sortByAge(files []*file) {
 	})
 }
 
-// partitionKey is equal for files whose partition values are written the same.
-func partitionKey(values map[string]*string) string {
-	if len(values) == 0 {
-		return ""
-	}
-	var key []byte
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		key = append(strconv.AppendQuote(key, name), '=')
-		if v := values[name]; v != nil {
-			key = strconv.AppendQuote(key, *v)
-		}
-		key = append(key, ',')
-	}
-	return string(key)
-}
-
-// partitionValues undoes partitionKey. A map takes ten times the memory of its key, so partitions keep none.
+// partitionValues undoes [live.PartitionKey]. A map takes ten times the memory of its key, so partitions keep none.
 func partitionValues(key string) map[string]*string {
 	next := func() *string {
 		quoted, _ := strconv.QuotedPrefix(key)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // This file has the rules of release b6fefe7d, which planned from the whole adds of all files. They are the model for
@@ -51,7 +52,7 @@ func (r *released) choose(adds []*action.Add) (groups []*wholeGroup) {
 			f.deletedShare = float64(deletedRows(add)) / float64(records)
 		}
 		f.bytes = max(int64(float64(f.Size)*(1-f.deletedShare)), 0)
-		key := partitionKey(add.PartitionValues)
+		key := live.PartitionKey(add.PartitionValues)
 		partitions[key] = append(partitions[key], f)
 	}
 	for _, key := range slices.Sorted(maps.Keys(partitions)) {

@@ -80,7 +80,7 @@ func sourcesOf(g *group, byPath map[uint64][]*action.Add) (sources []*action.Add
 		adds := byPath[f.Path]
 		i := slices.IndexFunc(adds, func(add *action.Add) bool { return fileindex.FileHash(add) == f.File })
 		i = max(i, 0)
-		if len(adds) > 0 && partitionKey(adds[i].PartitionValues) == g.partition {
+		if len(adds) > 0 && live.PartitionKey(adds[i].PartitionValues) == g.partition {
 			sources = append(sources, adds[i])
 			byPath[f.Path] = slices.Delete(adds, i, i+1)
 		}
