@@ -60,7 +60,7 @@ func createLarge(t *testing.T, store logstore.Store, files int) {
 
 // TestLargeTable runs the service with its maintenance on a local table of many files. To see its memory:
 //
-//	go test -c ./examples/committer && GOMEMLIMIT=900MiB time ./committer.test -test.run Large -test.v -files 1000000
+//	go test -c ./examples/committer && GOMEMLIMIT=900MiB time ./committer.test -test.run LargeTable -files 1000000
 func TestLargeTable(t *testing.T) {
 	store, err := logstore.OpenLocal(t.TempDir())
 	check(t, err)
@@ -72,7 +72,7 @@ func TestLargeTable(t *testing.T) {
 	sent := &tally{visits: visits{}}
 	check(t, sent.load(t.Context(), s, int64(*oldFiles)))
 	began := time.Now()
-	merges := max(*oldFiles/50, 10*callers)
+	merges := max(*oldFiles/50, 20*callers)
 	check(t, sent.visit(t.Context(), s, merges/callers, int64(*oldFiles)))
 	t.Logf("%d MERGEs took %v, up to version %d", merges, time.Since(began), s.committer.Head().Version)
 	s.maintainer.background.Wait()

@@ -104,7 +104,7 @@ func (s *census) put(f *file) {
 func (s *census) drop(f *file) {
 	p := f.partition
 	if f.large && !f.parked {
-		p.large.missing++
+		p.large.noteGone()
 	}
 	f.gone = true
 	p.live--

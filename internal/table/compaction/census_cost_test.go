@@ -166,3 +166,23 @@ func BenchmarkPoll(b *testing.B) {
 		}
 	}
 }
+
+// An unsorted file may overlap every large file, but only those of the rewrite count. Invariant 10.
+func TestRewriteBelowUnsortedFilesCostsOnlyItsOwnFiles(t *testing.T) {
+	allocated := func(files int) uint64 {
+		b := newBusyTable(t, shapes[len(shapes)-1], files, checkpoint.StatsAsStruct)
+		worn := b.untouched[len(b.untouched)-1]
+		b.commit(removal(worn), b.marked(worn, 0.5), b.newFile("hot", 1), b.newFile("hot", 1))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, groups := b.poll(false)
+		runtime.ReadMemStats(&after)
+		if len(groups) != 1 || groups[0].Files != 3 {
+			t.Fatalf("got %s", textOf(groups))
+		}
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if small, large := allocated(2000), allocated(50_000); large > 2*small {
+		t.Errorf("the plan allocates %d bytes, and %d in a larger table", small, large)
+	}
+}

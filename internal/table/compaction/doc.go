@@ -45,7 +45,7 @@
 //  6. In a table with deletion vectors, rows that others mark during a sort don't make it start again.
 //  7. Automatic compaction plans no group whose temporary files exceed a fixed size, by its estimate.
 //  8. An unreadable file, a refused partition or a missing temporary folder stops no other merge (exclusions.go).
-//  9. A census that has kept all paths gives the plan that the whole adds of all files would give.
+//  9. Up to some thousand files, a census gives the plan that the whole adds of all files would give.
 //  10. A repeated poll costs the changes since the last one, and the files that it may choose in their partitions.
 //  11. A census and a commit each stay within a limit. The parts of a job together have each file once.
 package compaction

@@ -7,31 +7,41 @@ import (
 	"strings"
 )
 
-// largeFiles has the large files of a partition. They may be a million, and each version gives some
-// of them a new deletion vector. Such a file takes the place of its predecessor, so a poll needn't arrange all again.
+// largeFiles has the large files of a partition. They may be a million, and finding their heaviest run takes seconds
+// then. So it mends the last result: a file with a new deletion vector takes the place of its predecessor, and a new
+// one joins the run if it overlaps none of it.
 type largeFiles struct {
 	files       []*file // in log order; some may be gone
-	run, others []*file // the last result of heaviestRun
+	run, others []*file // some may be gone, until arrange
 
-	// Since then:
-	missing  int  // files that run and others lack, or have although they are gone
-	replaced int  // files that have taken the place of another
-	worn     bool // a file may be worn out
+	arrived []*file // that are in neither list yet
+	missing int     // files of these lists that are gone
+	changes int     // since heaviestRun
+	worn    bool    // a file of the run may be worn out
 }
 
-// rearrangeShare is the share of the files, as a divisor, after whose replacement they are arranged again. New vectors
-// may have made another run the heaviest.
-const rearrangeShare = 64
+// The heaviest run is found again after changes to a share of the files, as a divisor. Up to fewLarge files, that is
+// cheap enough for every change.
+const (
+	rearrangeShare = 8
+	fewLarge       = 1024
+)
 
 func (l *largeFiles) add(f *file) {
 	l.files = append(l.files, f)
+	l.changes++
 	i, _ := slices.BinarySearchFunc(l.run, f, byLastKey)
 	if replace(l.run[i:min(i+1, len(l.run))], f) || replace(l.others, f) {
 		l.missing--
-		l.replaced++
 	} else {
-		l.missing++
+		l.arrived = append(l.arrived, f)
 	}
+}
+
+// noteGone is called for each file that goes.
+func (l *largeFiles) noteGone() {
+	l.missing++
+	l.changes++
 }
 
 // replace puts a file in the place of one with the same span that is gone.
@@ -45,12 +55,39 @@ func replace(files []*file, f *file) (ok bool) {
 
 // arrange brings run and others up to date.
 func (l *largeFiles) arrange(wear func(*file) float64) {
-	if l.missing == 0 && l.replaced <= len(l.run)/rearrangeShare {
+	switch {
+	case l.changes > max(len(l.run)-fewLarge, 0)/rearrangeShare:
+		*l = largeFiles{files: slices.DeleteFunc(l.files, isGone)}
+		l.run, l.others = heaviestRun(l.files)
+	case l.missing > 0 || len(l.arrived) > 0:
+		l.mend()
+	default:
 		return
 	}
-	*l = largeFiles{files: slices.DeleteFunc(l.files, isGone)}
-	l.run, l.others = heaviestRun(l.files)
 	l.worn = slices.ContainsFunc(l.run, func(f *file) bool { return wear(f) >= 1 })
+}
+
+// mend drops the files that are gone, and places those that have arrived.
+func (l *largeFiles) mend() {
+	old := slices.DeleteFunc(l.run, isGone)
+	l.others = slices.DeleteFunc(l.others, isGone)
+	inGap := func(f *file) bool {
+		i, _ := slices.BinarySearchFunc(old, f, byLastKey)
+		return (i == 0 || old[i-1].precedes(f.span)) && (i == len(old) || f.precedes(old[i].span))
+	}
+	fitting, overlapping := divide(slices.DeleteFunc(l.arrived, isGone), inGap)
+	joining, lighter := heaviestRun(fitting) // the files of a rewrite may overlap the one with its other rows
+	l.others = slices.Concat(l.others, overlapping, lighter)
+	l.run = slices.Grow(old, len(joining))[:len(old)+len(joining)]
+	end := len(old)
+	for k, f := range slices.Backward(joining) { // from the end, so that each file moves once
+		i, _ := slices.BinarySearchFunc(l.run[:end], f, byLastKey)
+		copy(l.run[i+k+1:], l.run[i:end])
+		l.run[i+k] = f
+		end = i
+	}
+	l.arrived = nil
+	l.missing = 0
 }
 
 func byLastKey(a, b *file) int {

@@ -93,8 +93,8 @@ func (t *tree) planCalled() *group {
 	purged, _ := divide(t.large, t.worthPurging)
 	chosen := setOf(purged)
 	for _, f := range t.recent {
-		for _, below := range t.outgrown(f, calledRatio) {
-			chosen[below] = true
+		for _, large := range t.outgrown(f, calledRatio) {
+			chosen[large] = true
 		}
 	}
 	if g := t.rewrite(chosen); g != nil {
@@ -150,54 +150,57 @@ func (t *tree) outgrown(f *file, ratio int64) []*file {
 	if !f.sorted || t.partial {
 		return nil
 	}
-	below := t.below(f)
+	overlapped := below(f, t.large)
 	room := f.bytes() * ratio
-	for _, large := range below {
+	for _, large := range overlapped {
 		room -= large.bytes()
 		if room < 0 { // a poll must not walk all large files
 			return nil
 		}
 	}
-	return below
+	return overlapped
 }
 
-// below returns the large files that a recent one may overlap.
-func (t *tree) below(f *file) []*file {
+// below returns those of some large files that a recent one may overlap. They are in the order of the key.
+func below(f *file, large []*file) []*file {
 	if !f.sorted {
-		return t.large
+		return large
 	}
-	from := sort.Search(len(t.large), func(i int) bool { return t.large[i].last >= f.first })
-	to := sort.Search(len(t.large), func(i int) bool { return t.large[i].first > f.last })
-	return t.large[from:to]
+	from := sort.Search(len(large), func(i int) bool { return large[i].last >= f.first })
+	to := sort.Search(len(large), func(i int) bool { return large[i].first > f.last })
+	return large[from:to]
 }
 
-// above returns the recent files that may overlap one of some large files.
-func (t *tree) above(chosen map[*file]bool) []*file {
-	above, _ := divide(t.recent, func(f *file) bool {
-		return slices.ContainsFunc(t.below(f), func(large *file) bool { return chosen[large] })
-	})
+// above returns the recent files that may overlap one of some large files, which are in the order of the key.
+func (t *tree) above(large []*file) []*file {
+	above, _ := divide(t.recent, func(f *file) bool { return len(below(f, large)) > 0 })
 	return above
 }
 
 // rewrite returns the group of some large files and of the recent files above them, or nil if none is chosen.
 func (t *tree) rewrite(chosen map[*file]bool) *group {
-	large, _ := divide(t.large, func(f *file) bool { return chosen[f] })
+	var large []*file
+	var positions []int // in t.large
+	for i, f := range t.large {
+		if chosen[f] {
+			large = append(large, f)
+			positions = append(positions, i)
+		}
+	}
 	if len(large) == 0 {
 		return nil
 	}
-	above := t.above(chosen)
+	above := t.above(large)
 	incoming := map[*file]int64{} // rows, if those of each recent file are spread evenly
 	for _, f := range above {
-		below := t.below(f)
-		for _, large := range below {
-			incoming[large] += f.rows() / int64(len(below))
+		rows := f.rows() / int64(len(below(f, t.large)))
+		for _, overlapped := range below(f, large) {
+			incoming[overlapped] += rows
 		}
 	}
 	g := groupOf(append(large, above...))
-	for i, f := range t.large {
-		if !chosen[f] {
-			continue
-		}
+	for _, i := range positions {
+		f := t.large[i]
 		if i == 0 || !chosen[t.large[i-1]] || t.partial && t.large[i-1].last < f.first {
 			g.regions = append(g.regions, region{from: t.startOf(i)})
 		}
@@ -264,18 +267,22 @@ func (t *tree) worn() (worn []*file) {
 		return nil
 	}
 	wear := map[*file]float64{}
-	wearing, _ := divide(t.large, func(f *file) bool { return t.wear(f) >= earlyWear })
-	for _, f := range wearing {
-		wear[f] = t.wear(f)
+	var wearing []*file
+	for _, f := range t.large {
+		if w := t.wear(f); w >= earlyWear {
+			wear[f] = w
+			wearing = append(wearing, f)
+		}
 	}
-	chosen := map[*file]bool{}
+	var chosen []*file // in the order of the key
 	var bytes int64
 	worst := func(a, b *file) int { return cmp.Compare(wear[b], wear[a]) }
 	for i, f := range slices.SortedStableFunc(slices.Values(wearing), worst) {
 		if i == 0 && wear[f] < 1 || i > 0 && bytes >= rewriteRatio*bytesIn(t.above(chosen)) {
 			break
 		}
-		chosen[f] = true
+		at, _ := slices.BinarySearchFunc(chosen, f, byLastKey)
+		chosen = slices.Insert(chosen, at, f)
 		worn = append(worn, f)
 		bytes += f.bytes()
 	}
