@@ -23,7 +23,7 @@ func (t *Tally) add(kept, skipped int64) {
 // Stats tell what a scan has read so far, and why. Each level counts only within what the level above it has kept.
 type Stats struct {
 	// Files are skipped by their statistics in the log, or by the index of keys. Files.Skipped is -1 if the log would
-	// have to be read to count them, as for earlier versions.
+	// have to be read to count them, as for earlier versions, or after a Limit has ended the listing.
 	Files     Tally
 	RowGroups Tally // skipped by the footer, the page index and deletion vectors
 	Pages     Tally // of the predicate's columns, skipped by the page index
