@@ -3,6 +3,7 @@ package fileindex
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -234,4 +235,16 @@ func TestKeptStateCountsAndEndsWithTheGeneration(t *testing.T) {
 	if listing.Kept(t) != nil || o.o.Memory.Used() != 0 {
 		t.Errorf("after a reset, %v is kept in %d bytes", listing.Kept(t), o.o.Memory.Used())
 	}
+}
+
+func TestAddsAreFoundInCommitsAfterTheirCheckpointIsGone(t *testing.T) {
+	h := newHistory(t, 1)
+	h.grow(3)
+	h.checkpoint()
+	o := newOwner(h, 0)
+	f := &follower{}
+	o.checkFollow(f, "true")
+	h.eachCheckpointFile(func(name string) error { return h.store.Delete(t.Context(), name) })
+	o.Reset()
+	o.checkAdds(f.cursor, slices.Collect(maps.Values(f.refs)))
 }
