@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"context"
-	"iter"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
@@ -23,7 +22,8 @@ func (c *Checkpoint) measureAdds(ctx context.Context, seen Seen, visit func(*sto
 		}
 		visit(&m)
 	}
-	return c.eachGroup(ctx, c.files, c.measuredGroups(), func(ctx context.Context, g *actionGroup) (bool, error) {
+	groups := c.groupsBy((*parquetFile).measuredGroup)
+	return c.eachGroup(ctx, c.files, groups, func(ctx context.Context, g *actionGroup) (bool, error) {
 		typed := g.readers[0].action.root.hasType(addType)
 		return c.groupRows(ctx, g, func(r *rowReader) (bool, error) {
 			there, dead, err := r.enter(seen)
@@ -42,24 +42,7 @@ func (c *Checkpoint) measureAdds(ctx context.Context, seen Seen, visit func(*sto
 	})
 }
 
-// measuredGroups yields the row groups that may hold adds, with readers of the columns for measureAdds.
-func (c *Checkpoint) measuredGroups() iter.Seq2[*actionGroup, error] {
-	return func(yield func(*actionGroup, error) bool) {
-		for _, p := range c.files {
-			for group := range p.RowGroups() {
-				g, err := p.measuredGroup(group)
-				if g == nil && err == nil {
-					continue
-				}
-				if !yield(g, err) || err != nil {
-					return
-				}
-			}
-		}
-	}
-}
-
-// measuredGroup returns nil if a row group has no adds.
+// measuredGroup plans to read the columns for measureAdds. It returns nil if a row group has no adds.
 func (p *parquetFile) measuredGroup(group int) (*actionGroup, error) {
 	kinds, err := p.kindsIn(group, []string{"add"})
 	if len(kinds) == 0 {

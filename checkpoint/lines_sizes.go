@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"iter"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -24,7 +25,8 @@ func (c *Checkpoint) countAdds(ctx context.Context) (files, bytes int64, err err
 		files++
 		bytes += max(a.Size, 0)
 	}
-	err = c.eachGroup(ctx, c.files, c.sizeGroups, func(ctx context.Context, g *actionGroup) (bool, error) {
+	groups := c.groupsBy((*parquetFile).sizeGroup)
+	err = c.eachGroup(ctx, c.files, groups, func(ctx context.Context, g *actionGroup) (bool, error) {
 		return c.groupLines(ctx, g, nil, func([]byte, error) bool { return true })
 	})
 	if err != nil {
@@ -66,15 +68,18 @@ func (g *actionGroup) keepSizes() {
 	}
 }
 
-func (c *Checkpoint) sizeGroups(yield func(*actionGroup, error) bool) {
-	for _, p := range c.files {
-		for group := range p.RowGroups() {
-			g, err := p.sizeGroup(group)
-			if g == nil && err == nil {
-				continue
-			}
-			if !yield(g, err) || err != nil {
-				return
+// groupsBy yields the row groups as a function plans them, and skips those for which it returns nil.
+func (c *Checkpoint) groupsBy(plan func(*parquetFile, int) (*actionGroup, error)) iter.Seq2[*actionGroup, error] {
+	return func(yield func(*actionGroup, error) bool) {
+		for _, p := range c.files {
+			for group := range p.RowGroups() {
+				g, err := plan(p, group)
+				if g == nil && err == nil {
+					continue
+				}
+				if !yield(g, err) || err != nil {
+					return
+				}
 			}
 		}
 	}

@@ -39,6 +39,6 @@
 //  8. A lack of memory starts no scan of a snapshot, unless the limit is zero. Selections that wait together share a
 //     pass, whose memory doesn't depend on the length of the log. Shared passes leave half of the time to other work.
 //  9. SelectParts visits the files that Select returns. The adds that it holds at once don't grow with their number.
-//  10. A [Listing] tells of the files that Scan returns, and its Adds are those that Select would return.
+//  10. A [Listing] reports the same files as Scan, and returns the same adds as Select.
 //     While its generation stays, following it costs only the new commits.
 package fileindex

@@ -77,8 +77,8 @@ func (n *named) inCheckpoint(ctx context.Context, g *generation) ([]survivor, er
 	return files, err
 }
 
-// inSegments returns the files that some segments have for a version. It reads only the lines of the files that are
-// asked for, and of those that are newer than the cursor.
+// inSegments returns the files that some segments have for a version. It reads a file's line only if the caller has
+// named the file, or if the file is newer than the cursor.
 func (n *named) inSegments(ctx context.Context, r *recent, segments []*segment, version int64) ([]survivor, error) {
 	after := min(n.oldest-1, n.cursor.version)
 	if r.base < n.cursor.base { // the files of the cursor's checkpoint may be those of commits here

@@ -258,16 +258,18 @@ func (r *recent) dropLines(bytes int64) {
 func (r *recent) dropReplaced(survivors []survivor, version int64) []survivor {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return slices.DeleteFunc(survivors, func(s survivor) bool {
-		h, ok := r.histories[s.key]
-		return ok && h.first <= version
-	})
+	return slices.DeleteFunc(survivors, func(s survivor) bool { return r.replaces(s.key, version) })
 }
 
 // hasReplaced is like dropReplaced for one file.
 func (r *recent) hasReplaced(k key, version int64) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	return r.replaces(k, version)
+}
+
+// replaces is hasReplaced for a caller that holds mu.
+func (r *recent) replaces(k key, version int64) bool {
 	h, ok := r.histories[k]
 	return ok && h.first <= version
 }

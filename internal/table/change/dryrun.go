@@ -9,8 +9,8 @@ import (
 // DryRun returns work that searches the newest version part by part, and commits nothing. Its memory doesn't grow with
 // the number of files. w must come from [OwnDeletion], with a Find that marks no rows.
 //
-// tried is called after Find has seen the files of a part. It returns those that the real run would change, and the dry
-// run fails if the table would refuse to remove them. If first is set, tried must forget the earlier parts.
+// tried is called after Find has seen the files of a part. It returns the files that a real run would change.
+// The dry run fails if the table would refuse to remove them. If first is set, tried must forget the earlier parts.
 func DryRun(w Work, tried func(ctx context.Context, v *View, part []File, first bool) ([]File, error)) Work {
 	w.tried = tried
 	return w

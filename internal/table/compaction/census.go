@@ -165,11 +165,11 @@ func (p *partition) list(f *file) {
 
 // relist makes the lists of a partition again, without the files that are gone.
 func (p *partition) relist(isExcluded func(*file) bool) {
-	files := slices.Concat(p.all(), p.parked)
+	files := p.withParked()
 	p.files = nil
 	p.large = nil
 	p.parked = nil
-	for _, f := range slices.DeleteFunc(files, isGone) {
+	for _, f := range files {
 		f.parked = isExcluded(f)
 		p.list(f)
 	}
@@ -182,6 +182,11 @@ func (p *partition) all() []*file {
 		files = append(files, p.large.files...)
 	}
 	return slices.DeleteFunc(files, isGone)
+}
+
+// withParked is like all, but includes the parked files.
+func (p *partition) withParked() []*file {
+	return slices.DeleteFunc(append(p.all(), p.parked...), isGone)
 }
 
 func byPartitionKey(a, b *partition) int { return cmp.Compare(a.key, b.key) }

@@ -101,7 +101,7 @@ func (c *compactor) shrinkPart() {
 	partitions := slices.SortedFunc(maps.Values(s.partitions), byPartitionKey)
 	var end *position
 	for i, p := range partitions {
-		files := slices.DeleteFunc(slices.Concat(p.all(), p.parked), isGone)
+		files := p.withParked()
 		bytes := partitionBytes + int64(len(p.key))
 		for _, f := range files {
 			bytes += f.memory()

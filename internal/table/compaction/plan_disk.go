@@ -80,7 +80,7 @@ func (c *compactor) hasEnoughUnsorted(p *partition, f *file) bool {
 	return c.automatic && c.byKey && p != nil && p.unsortedBytes > maxUnsortedBytes/4*5 && c.worthSorting(f)
 }
 
-// needsUnsorted reports whether a partition has lost so many files that those which it lacks may be sorted after all.
+// needsUnsorted reports whether a partition is below maxUnsortedBytes again. A plan then needs all its unsorted files.
 func needsUnsorted(p *partition) bool { return p.unsortedBytes <= maxUnsortedBytes }
 
 // unsortedBytes returns what a file counts toward maxUnsortedBytes. The cap keeps a wrong size from overflowing a sum.

@@ -67,7 +67,7 @@ func (l *largeFiles) arrange(wear func(*file) float64) {
 	l.worn = slices.ContainsFunc(l.run, func(f *file) bool { return wear(f) >= 1 })
 }
 
-// mend drops the files that are gone, and places those that have arrived.
+// mend drops the files that are gone, and puts each new file into run or others.
 func (l *largeFiles) mend() {
 	old := slices.DeleteFunc(l.run, isGone)
 	l.others = slices.DeleteFunc(l.others, isGone)

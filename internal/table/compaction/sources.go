@@ -45,7 +45,7 @@ func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bo
 	}
 	var left []*group
 	for i, g := range groups {
-		if len(sources[i]) < min(g.Files, 2) { // there is nothing to merge any more
+		if len(sources[i]) < min(g.Files, 2) { // other writers have left too few files to merge
 			c.result.FilesLeft += g.Files
 			c.expect(-g.Files, -g.Bytes)
 			continue
