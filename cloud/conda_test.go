@@ -49,11 +49,17 @@ func minio() (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
+	return minioIn(dir)
+}
+
+// minioIn starts a MinIO that has its buckets in dir. settings are further environment variables.
+func minioIn(dir string, settings ...string) (*url.URL, error) {
 	env := []string{
 		"MINIO_ROOT_USER=" + serverCredentials["AWS_ACCESS_KEY_ID"],
 		"MINIO_ROOT_PASSWORD=" + serverCredentials["AWS_SECRET_ACCESS_KEY"],
 		"MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off",
 	}
+	env = append(env, settings...)
 	// The route health/ready answers 200 while the server still refuses requests with 503.
 	return commandWith(env, "/minio/health/cluster", filepath.Join(conda, "minio"), "server", "--quiet", "--address",
 		"127.0.0.1:PORT", "--console-address", "127.0.0.1:0", dir)

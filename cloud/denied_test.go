@@ -1,13 +1,18 @@
 package cloud
 
 import (
+	"bytes"
+	"encoding/base64"
 	"errors"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -44,5 +49,60 @@ func TestMinIOLosesTheFolderOfAWrite(t *testing.T) {
 				t.Errorf("a second file of that name: %v", err)
 			}
 		})
+	}
+}
+
+// minioWithKey starts a MinIO that encrypts all files in dir with one key. It runs until stop is called.
+func minioWithKey(t *testing.T, dir, name string, material byte) (base *url.URL, stop func()) {
+	key := name + ":" + base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{material}, 32))
+	base = onceCommon(func() (*url.URL, error) { return minioIn(dir, "MINIO_KMS_SECRET_KEY="+key) })(t)
+	server := running[len(running)-1]
+	return base, func() {
+		_ = server.Process.Kill() // TestMain does the same if the test fails
+		_ = server.Wait()
+	}
+}
+
+func TestMinIOHasLostItsKey(t *testing.T) {
+	credentials(t)
+	ctx := t.Context()
+	dir := must(scratch())
+	open := func(base *url.URL, parameters string) *Store { return opened(t, s3Table(base, "t")+parameters) }
+	commit := deltalog.CommitName(0)
+	base, stop := minioWithKey(t, dir, "first", 1)
+	if err := s3Bucket(ctx, base); err != nil {
+		t.Fatal(err)
+	}
+	if err := open(base, "&ssetype=AES256").PutIfAbsent(ctx, commit, []byte("{}")); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+
+	for _, name := range []string{"second", "first"} { // the key is gone, or another key has its name
+		wantDenied := func(call string, err error) {
+			t.Helper()
+			if !errors.Is(err, logstore.ErrDenied) || errors.Is(err, logstore.ErrNotFound) ||
+				!strings.Contains(err.Error(), "check kmskeyid") {
+				t.Errorf("%s with the key %s: %v", call, name, err)
+			}
+		}
+		base, stop := minioWithKey(t, dir, name, 2)
+		store := open(base, "")
+		_, _, err := store.Get(ctx, commit, 100)
+		wantDenied("reading", err)
+		_, _, err = store.OpenTail(ctx, commit, 1)
+		wantDenied("reading the end", err)
+		_, err = deltalog.Open(store, deltalog.Options{}).Head(ctx)
+		wantDenied("opening the log", err)
+
+		unknownKey := open(base, "&kmskeyid=unknown")
+		wantDenied("committing", unknownKey.PutIfAbsent(ctx, deltalog.CommitName(1), []byte("{}")))
+		upload := must(unknownKey.Create(ctx, "large"))
+		if _, err = upload.Write(make([]byte, objects.PartBytes+1)); err == nil {
+			err = upload.Commit()
+		}
+		upload.Discard()
+		wantDenied("uploading", err)
+		stop()
 	}
 }

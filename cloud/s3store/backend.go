@@ -23,7 +23,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
-	"github.com/deltaskip/deltaskip/cloud/internal/awserr"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -159,7 +158,7 @@ func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page,
 	}
 	out, err := b.client.ListObjectsV2(ctx, in)
 	if err != nil {
-		return page, objects.RequestError(awserr.Status(err), b.explain(err))
+		return page, objects.RequestError(statusOf(err), b.explain(err))
 	}
 	for _, o := range out.Contents {
 		page.Files = append(page.Files, entry(aws.ToString(o.Key), o.Size, o.LastModified, o.ETag))
@@ -195,7 +194,7 @@ func (b *backend) Stat(ctx context.Context, key string) (logstore.Entry, error) 
 func (b *backend) Tail(ctx context.Context, key string, n int64) ([]byte, logstore.Entry, error) {
 	in := &s3.GetObjectInput{Bucket: b.bucket, Key: &key, Range: aws.String(fmt.Sprintf("bytes=-%d", n))}
 	o, err := b.client.GetObject(ctx, in)
-	if awserr.Status(err) == http.StatusRequestedRangeNotSatisfiable { // an empty object
+	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable { // an empty object
 		e, err := b.Stat(ctx, key)
 		return nil, e, err
 	}

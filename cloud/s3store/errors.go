@@ -5,30 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/smithy-go"
 
-	"github.com/deltaskip/deltaskip/cloud/internal/awserr"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 func (b *backend) readError(err error) error {
-	return objects.ReadError(awserr.Status(err), b.explain(err))
+	return objects.ReadError(statusOf(err), b.explain(err))
 }
 
 func (b *backend) partError(err error) error {
-	return objects.PartError(awserr.Status(err), b.explain(err))
+	return objects.PartError(statusOf(err), b.explain(err))
 }
 
 func (b *backend) writeError(c objects.Condition, err error) error {
-	status := awserr.Status(err)
+	status := statusOf(err)
 	err = b.explain(err)
-	if errors.Is(err, objects.ErrLater) { // the server didn't get the whole request
+	if errors.Is(err, objects.ErrLater) { // the server didn't get the whole request, or got no key for it
 		return objects.NotWritten(err)
 	}
 	return objects.WriteError(status, c, err)
@@ -46,7 +44,7 @@ func (b *backend) explain(err error) error {
 	o := b.client.Options()
 	at := cmp.Or(b.endpoint, aws.ToString(o.BaseEndpoint), "Amazon S3 in "+o.Region)
 	text := fmt.Sprintf("bucket %s at %s: %s", *b.bucket, at, advice)
-	if code := awserr.Code(err); code != "" {
+	if code := codeOf(err); code != "" {
 		text += " (" + code + ")"
 	}
 	return objects.Explain(text, errors.Join(kind, err))
@@ -54,8 +52,8 @@ func (b *backend) explain(err error) error {
 
 // advise returns what to do about an error, or an empty string. kind is an error that the result must match, or nil.
 func (b *backend) advise(err error) (advice string, kind error) {
-	code := awserr.Code(err)
-	status := awserr.Status(err)
+	code := codeOf(err)
+	status := statusOf(err)
 	switch code {
 	case "NoSuchBucket":
 		return "there is no such bucket", nil
@@ -81,12 +79,8 @@ func (b *backend) advise(err error) (advice string, kind error) {
 		return "", nil
 	}
 	switch {
-	case strings.HasPrefix(code, "KMS.") || strings.Contains(api.ErrorMessage(), "kms:"):
-		if status == http.StatusForbidden || status == http.StatusBadRequest && slices.Contains(unusableKey, code) {
-			kind = logstore.ErrDenied
-		}
-		return "check kmskeyid, and the permissions kms:GenerateDataKey and kms:Decrypt for the key: " +
-			api.ErrorMessage(), kind
+	case isAboutKey(code, api.ErrorMessage()):
+		return adviseOnKey(status, code, api.ErrorMessage())
 	case code == "InvalidRequest" && strings.Contains(api.ErrorMessage(), needsCustomerKey):
 		return "the object is encrypted with a key that its writer provided (SSE-C): " +
 			"copy it with that key to another kind of encryption", logstore.ErrDenied
@@ -96,18 +90,6 @@ func (b *backend) advise(err error) (advice string, kind error) {
 		return "the request was rejected without a reason: the credentials may have expired", objects.ErrExpired
 	}
 	return "", nil
-}
-
-// unusableKey has the errors of KMS that last until a person acts. S3 passes them on with the status 400. Any other
-// may pass, such as KMS.ThrottlingException and KMS.KeyUnavailableException, and so must not match ErrDenied.
-var unusableKey = []string{
-	"KMS.AccessDeniedException",
-	"KMS.DisabledException",
-	"KMS.IncorrectKeyException",
-	"KMS.InvalidCiphertextException",
-	"KMS.InvalidKeyUsageException",
-	"KMS.KMSInvalidStateException",
-	"KMS.NotFoundException",
 }
 
 // needsCustomerKey is in the response to a read that lacks the object's key. That error has no code of its own.

@@ -35,7 +35,17 @@ func TestOnlyUnusableKeysAreDenied(t *testing.T) {
 		denied        bool
 	}{
 		{400, "KMS.DisabledException", "", true},
-		{400, "KMS.KMSInvalidStateException", "", true},
+		{400, "KMS.KMSInvalidStateException", keyARN + " is pending deletion.", true},
+		{400, "KMS.KMSInvalidStateException", keyARN + " is pending import.", true},
+		{400, "KMS.KMSInvalidStateException", keyARN + " is disabled.", true},
+		{400, "KMS.KMSInvalidStateException", "The key state is PendingReplicaDeletion.", true},
+		{400, "KMS.KMSInvalidStateException", keyARN + " is unavailable.", false},
+		{400, "KMS.KMSInvalidStateException", "The proxy didn't respond. Check whether it is disabled.", false},
+		{400, "KMS.KMSInvalidStateException", "", false},
+		{403, "kms:NotAuthorized", "", true},
+		{500, "kms:DecryptionFailed", "", false},
+		{500, "KMS.KMSInternalException", "", false},
+		{503, "KMS.ThrottlingException", "", false},
 		{400, "KMS.NotFoundException", "", true},
 		{400, "KMS.AccessDeniedException", "", true},
 		{400, "InvalidRequest", "The object was stored using a form of Server Side Encryption.", true},

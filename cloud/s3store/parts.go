@@ -88,7 +88,7 @@ func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
 	}
 	p.finished = err == nil
 	// 404 may mean that an earlier request has finished the upload. After 409, S3 wants all parts again.
-	if status := awserr.Status(err); status == http.StatusNotFound || status == http.StatusConflict {
+	if status := statusOf(err); status == http.StatusNotFound || status == http.StatusConflict {
 		return fmt.Errorf("%w: %w: %w", objects.ErrSpent, logstore.ErrOutcomeUnknown, err)
 	}
 	return p.b.writeError(c, err)
@@ -136,7 +136,7 @@ func (p *parts) Release(ctx context.Context) error {
 
 func (p *parts) abort(ctx context.Context, uploadID *string) error {
 	in := &s3.AbortMultipartUploadInput{Bucket: p.b.bucket, Key: &p.plan.Key, UploadId: uploadID}
-	if _, err := p.b.client.AbortMultipartUpload(ctx, in, once); awserr.Status(err) != http.StatusNotFound {
+	if _, err := p.b.client.AbortMultipartUpload(ctx, in, once); statusOf(err) != http.StatusNotFound {
 		return p.b.partError(err)
 	}
 	return nil
@@ -160,7 +160,7 @@ func (p *parts) abortStrays(ctx context.Context) error {
 		in := &s3.ListPartsInput{Bucket: p.b.bucket, Key: u.Key, UploadId: u.UploadId, MaxParts: aws.Int32(1)}
 		listed, err := p.b.client.ListParts(ctx, in, once)
 		switch {
-		case awserr.Status(err) == http.StatusNotFound:
+		case statusOf(err) == http.StatusNotFound:
 		case err != nil:
 			return p.b.partError(err)
 		case len(listed.Parts) == 0:
