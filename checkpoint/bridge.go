@@ -15,6 +15,10 @@ func init() {
 		Uses:               (*Checkpoint).uses,
 		CheckedLiveActions: (*Checkpoint).checkedLiveActions,
 	})
+	bridge.Register(bridge.Hints[logstore.Store]{
+		Fault: hintFault,
+		Mend:  mendHint,
+	})
 	bridge.Register(bridge.Downloads[Checkpoint, colstats.Layout]{
 		Prefetch: (*Checkpoint).prefetch,
 		Traffic:  (*Checkpoint).traffic,

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/sidecars"
 	"github.com/deltaskip/deltaskip/internal/base/zeroed"
@@ -70,7 +71,8 @@ type WriteOptions struct {
 	Parts int
 
 	// IfAbsent leaves the work of other writers alone. If there is a classic checkpoint of this version, Write fails
-	// with an error that matches [logstore.ErrExists]. If _last_checkpoint names a newer version, it stays as it is.
+	// with an error that matches [logstore.ErrExists]. If _last_checkpoint names a newer checkpoint, it stays as it is.
+	// If that checkpoint is missing or incomplete, the file is replaced by one that names the newest checkpoint.
 	// IfAbsent can't be combined with Parts, because the parts of a writer that crashed would never be completed.
 	IfAbsent bool
 
@@ -128,27 +130,20 @@ func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) 
 	if err := w.write(ctx); err != nil {
 		return nil, fmt.Errorf("checkpoint: writing version %d: %w", s.Version, err)
 	}
-	if o.IfAbsent && hintsAt(ctx, store) > s.Version {
-		return &w.last, nil
-	}
-	// A late copy may bring back an older hint, as a slow writer may. Readers list the log from there.
-	if err := store.Put(hedge.Harmless(ctx), lastCheckpointName, w.last.Append(nil)); err != nil {
-		return &w.last, fmt.Errorf("checkpoint: %w", err)
+	if err := w.writeHint(ctx); err != nil {
+		return &w.last, errtext.Errorf("checkpoint: %w", err)
 	}
 	return &w.last, nil
 }
 
-// hintsAt returns the version in _last_checkpoint, or -1 if there is none that can be read.
-func hintsAt(ctx context.Context, store logstore.Store) int64 {
-	data, _, err := store.Get(ctx, lastCheckpointName, maxChecked)
-	if err != nil {
-		return -1
+// writeHint updates _last_checkpoint after the checkpoint is written.
+func (w *writer) writeHint(ctx context.Context) error {
+	if w.o.IfAbsent {
+		if h := readHint(ctx, w.store); h.last != nil && h.last.Version > w.last.Version {
+			return h.mend(ctx, w.store, &w.last)
+		}
 	}
-	last, err := ParseLastCheckpoint(data)
-	if err != nil {
-		return -1
-	}
-	return last.Version
+	return putHint(ctx, w.store, &w.last)
 }
 
 // A writer writes one checkpoint.

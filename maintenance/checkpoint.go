@@ -69,6 +69,9 @@ type Written struct {
 // Checkpoint first compares the version with checksum files: see [deltalog.Snapshot.Compare]. If the previous
 // checkpoint is damaged or lacks files, it starts from an older one.
 //
+// If _last_checkpoint names a checkpoint that is missing or incomplete, Checkpoint replaces that file, even if the
+// version has a checkpoint.
+//
 // In a catalog-managed table, Checkpoint first publishes the commits that the catalog has accepted.
 //
 // Checkpoint reuses what hasn't changed since the previous checkpoint, and holds a few compressed row groups at a time.
@@ -120,7 +123,7 @@ func attemptCheckpoint(
 	}
 	done := &Written{Version: s.Version, Existed: s.HasCheckpoint()}
 	if done.Existed {
-		return done, nil
+		return done, mendHint(ctx, log, &done.Findings)
 	}
 	damaged := logOps.State(log).Damaged.Swap(false)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
@@ -143,7 +146,7 @@ func attemptCheckpoint(
 		if w.Mismatch != nil {
 			done.note(w.Verification)
 		}
-		return done, nil
+		return done, mendHint(ctx, log, &done.Findings)
 	}
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))

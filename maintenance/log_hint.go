@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -16,6 +17,18 @@ const hintName = deltalog.Dir + "/_last_checkpoint"
 
 // errStaleHint ends a clean-up that would leave _last_checkpoint without its checkpoint.
 var errStaleHint = errors.New("the log isn't cleaned, because other engines follow an outdated _last_checkpoint")
+
+// mendHint replaces a _last_checkpoint that is damaged, or whose checkpoint is missing or incomplete.
+func mendHint(ctx context.Context, log *deltalog.Log, found *Findings) error {
+	switch err := hintOps.Mend(ctx, log.Guarded()); {
+	case err == nil:
+	case refusal.Is(asRefusal(err)):
+		found.warnRefused("the version has a checkpoint, but _last_checkpoint may be wrong", err)
+	default:
+		return errtext.Errorf("maintenance: checking _last_checkpoint: %w", err)
+	}
+	return nil
+}
 
 // A hintReading lets the steps of a job share one request for _last_checkpoint.
 type hintReading struct {

@@ -64,6 +64,14 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 	return Finding{checkpointCheck, Warning, detail}, detail != ""
 }
 
+// examineHint looks for the checkpoint that _last_checkpoint names.
+func examineHint(ctx context.Context, log *deltalog.Log) (Finding, bool) {
+	fault, _ := hintOps.Fault(ctx, log.Guarded()) // examineCheckpoint reports a listing that fails
+	detail := fmt.Sprintf("_last_checkpoint %s, so other engines may fail to open the table. If the log was copied or "+
+		"restored, check that it has its newest commits. Then run `deltaskip checkpoint`", fault)
+	return Finding{checkpointCheck, Warning, detail}, fault != ""
+}
+
 // examineUnopened looks for the cause of a snapshot's failure in the newest checkpoint.
 func examineUnopened(ctx context.Context, log *deltalog.Log) (Finding, bool) {
 	damaged, err := openNewest(ctx, log)

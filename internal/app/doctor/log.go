@@ -30,6 +30,9 @@ func ExamineLog(ctx context.Context, log *deltalog.Log, deadline time.Time) iter
 			return
 		}
 		defer s.Close()
+		if found, ok := examineHint(ctx, log); ok && !yield(found) {
+			return
+		}
 		converted := convertedFiles(ctx, log) // first, because the checkpoint may take all the time
 		if found, ok := examineCheckpoint(ctx, log, s); ok && !yield(found) {
 			return

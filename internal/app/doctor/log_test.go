@@ -43,6 +43,7 @@ func TestExamineLog(t *testing.T) {
 	part := func(n int) string { return deltalog.Dir + "/" + checkpoint.Name{Part: n, Parts: 2}.String() }
 	at := func(line, path string) string { return strings.Replace(line, `"a"`, `"`+path+`"`, 1) }
 	next := deltalog.CommitName(1)
+	hint := deltalog.Dir + "/_last_checkpoint"
 	type files = map[string]string
 	lostTombstones := topLevelOf(t, table+remove)
 	for _, tt := range []struct {
@@ -52,6 +53,11 @@ func TestExamineLog(t *testing.T) {
 	}{
 		{"no table", nil, ""},
 		{"healthy", files{commit: table + add, stored: table + add, sum: oneFile}, ""},
+		{"good hint", files{commit: table, stored: table, hint: `{"version":0,"size":2}`}, ""},
+		{"outdated hint", files{commit: table, stored: table, next: add, hint: `{"version":0,"size":2}`}, ""},
+		{"hint beyond the log", files{commit: table, hint: `{"version":7,"size":2}`}, "of version 7 that is missing"},
+		{"hint for a missing part", files{commit: table, part(1): "", hint: `{"version":0,"parts":2}`}, "incomplete"},
+		{"damaged hint", files{commit: table, hint: `{"vers`}, "_last_checkpoint is damaged"},
 		{"lost file", files{commit: table + add, stored: table, sum: oneFile, "a": ""}, "The checkpoint is wrong"},
 		{"lost and deleted file", files{commit: table + add, stored: table, sum: oneFile}, "can't be found"},
 		{"added twice", files{commit: table + add + add, stored: table + add, sum: twoFiles}, "checksum file is wrong"},

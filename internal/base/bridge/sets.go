@@ -56,6 +56,12 @@ type Checkpoints[Checkpoint, Entry any] struct {
 	CheckedLiveActions func(*Checkpoint, context.Context) iter.Seq2[[]byte, error]
 }
 
+// Hints has functions of package checkpoint, by which maintenance finds and replaces a wrong _last_checkpoint.
+type Hints[Store any] struct {
+	Fault func(context.Context, Store) (string, error)
+	Mend  func(context.Context, Store) error
+}
+
 // Downloads has functions of package checkpoint, by which the index of files spares the network.
 type Downloads[Checkpoint, Layout any] struct {
 	Prefetch func(c *Checkpoint, ctx context.Context, layouts []*Layout, room int64, goOn func() bool)

@@ -7,4 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+var (
+	hintOps = bridge.Of[bridge.Hints[logstore.Store]]()
+	logOps  = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+)

@@ -111,7 +111,7 @@ func (l Last) Due(ctx context.Context, log *deltalog.Log, m *action.Metadata, ve
 	case chosen, age >= longestTime:
 		return true
 	case tail <= 0: // another writer is further, or the hint is wrong
-		return version%busyInterval == 0
+		return version%busyInterval == 0 || hintIsWrong(ctx, log)
 	case version%busyInterval == 0 && tail >= longestTail:
 		return true
 	case version%busyInterval != 0 && busy:
@@ -125,6 +125,12 @@ func (l Last) Due(ctx context.Context, log *deltalog.Log, m *action.Metadata, ve
 		cost += c.Entry.Size
 	}
 	return err != nil || cost >= l.Bytes
+}
+
+// hintIsWrong reports whether _last_checkpoint is known to be wrong. The next checkpoint then replaces it.
+func hintIsWrong(ctx context.Context, log *deltalog.Log) bool {
+	fault, _ := hintOps.Fault(ctx, log.Guarded()) // after an error, a later version asks again
+	return fault != ""
 }
 
 // pauseAfter returns how long after the start of a checkpoint the next one may start. l is the one before.

@@ -36,7 +36,9 @@ func (a *app) checkpointCommand() *cobra.Command {
 		Short: "Write a checkpoint, so that the table opens faster",
 		Long: `checkpoint writes a checkpoint of the newest version, unless there is one. Readers then need no
 older commits. Programs that commit with deltaskip.Table write checkpoints themselves, and so does
-Spark. Use this command for tables to which only other programs commit.`,
+Spark. Use this command for tables to which only other programs commit.
+
+It also replaces a _last_checkpoint file that names a missing or incomplete checkpoint.`,
 		Example: `  deltaskip checkpoint ./events`,
 		Args:    base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
