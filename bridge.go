@@ -12,6 +12,7 @@ import (
 var (
 	differenceOps  = bridge.Of[bridge.Differences[deltalog.Snapshot]]()
 	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
 	snapshotOps    = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )

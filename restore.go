@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -165,6 +166,11 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err := size.Err(); err != nil {
 		return nil, err
 	}
+	if !r.o.DryRun {
+		if err := checkKeptFiles(ctx, now, removed); err != nil {
+			return nil, err
+		}
+	}
 	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
 	r.result.RowsBefore = replaced.Rows
 	r.result.RowsAfter = restored.Rows
@@ -174,6 +180,30 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	transactionOps.ConfirmPaths(txn, removed...)
 	txn.WrittenSince, err = r.removedSince(ctx, now, adds)
 	return adds, err
+}
+
+// checkKeptFiles returns an error if a restore would keep a file that the next checkpoint may drop, after a stray
+// remove. The restore removes the files that have taken over its rows, so these rows would be lost.
+func checkKeptFiles(ctx context.Context, now *deltalog.Snapshot, removed []string) error {
+	removers, err := removalOps.Removers(now, ctx)
+	if err != nil {
+		return err
+	}
+	for _, path := range removed {
+		delete(removers, action.CanonicalPath(path))
+	}
+	if len(removers) == 0 {
+		return nil
+	}
+	for a, err := range snapshotOps.BriefAdds(now, ctx) {
+		if err != nil {
+			return err
+		}
+		if version, stray := removers[action.CanonicalPath(a.Path)]; stray {
+			return fmt.Errorf("%s: %w", a.Path, ledger.StrayRemoveError(version))
+		}
+	}
+	return nil
 }
 
 func replayKey(k action.Key) action.Key { return action.Key{Path: action.ReplayPath(k.Path), DV: k.DV} }

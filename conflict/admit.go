@@ -25,6 +25,8 @@ type writer interface {
 	) (map[dataFile]*action.Add, error)
 	// confirmRearrangement tests a transaction's undeclared claim that it changes no data.
 	confirmRearrangement(ctx context.Context, txn *Transaction, r *rearrangement) error
+	// checkStrayRemoves rejects a transaction that reuses a file which the next checkpoint may lack.
+	checkStrayRemoves(ctx context.Context, t *candidate) error
 	// markAt returns the high-water mark of row ids, or nil if there is none.
 	markAt(ctx context.Context, txn *Transaction) (*int64, error)
 	// timestampAt returns the in-commit timestamp, or nil if the commit doesn't have to follow it.
@@ -81,7 +83,13 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	if err := t.checkMarkedFiles(ctx, w); err != nil {
 		return nil, err
 	}
-	return t, t.checkBatches(ctx, w)
+	if err := t.checkBatches(ctx, w); err != nil {
+		return t, err
+	}
+	if txn.ReadVersion < 0 || takesOverFiles(t.operation) { // a restore means to bring back removed files
+		return t, nil
+	}
+	return t, w.checkStrayRemoves(ctx, t)
 }
 
 // identify lets checks recognize the transaction's own commit by its id.

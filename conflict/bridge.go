@@ -10,11 +10,12 @@ import (
 )
 
 var (
-	commitOps = bridge.Of[bridge.Commits[deltalog.Commit]]()
-	logOps    = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
-	storeOps  = bridge.Of[bridge.Stores[logstore.Store]]()
-	tailOps   = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
-	viewOps   = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
+	commitOps  = bridge.Of[bridge.Commits[deltalog.Commit]]()
+	logOps     = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	removalOps = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
+	storeOps   = bridge.Of[bridge.Stores[logstore.Store]]()
+	tailOps    = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
+	viewOps    = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )
 
 func init() {

@@ -305,6 +305,7 @@ func (c *Committer) commitsBetween(
 // advance is [tail.add], and then calls moved with the commit.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	c.hazards.See(fileindex.ForHazards(commit)) // also one that the tail has skipped, and ignores
+	removalOps.ReportFiles(c.log, commit)
 	if known := c.Head(); known == nil || known.Version < commit.Version {
 		c.noteWriter(InfoOf(commit).TxnID, commit.Info)
 	}

@@ -24,6 +24,10 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
+	bridge.Register(bridge.Removals[Log, Snapshot, Commit]{
+		ReportFiles: (*Log).reportFiles,
+		Removers:    (*Snapshot).removers,
+	})
 	bridge.Register(bridge.Differences[Snapshot]{Diff: diff})
 	bridge.Register(bridge.Scans[Snapshot, colstats.Layout, BatchOptions, colstats.Batch]{Batches: (*Snapshot).batches})
 	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{

@@ -105,12 +105,14 @@ type infoAt struct {
 	commit    int32
 	trust     colstats.Trust
 	operation string
+	engine    string
 }
 
 type keyAt struct {
-	key filehash.Key
-	at  place
-	add bool
+	key      filehash.Key
+	dataFile uint64
+	at       place
+	add      bool
 }
 
 // replay reads the commits of a segment once, unless an earlier replay has read them. It calls other with
@@ -123,6 +125,7 @@ func (l *Log) replay(
 		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
 	})
 	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits, l.cached()) }
+	reporter := fileReporter{ledger: l.state.Ledger, commits: commits, engines: map[int32]string{}}
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
 			other(a)
@@ -130,6 +133,7 @@ func (l *Log) replay(
 		if err != nil {
 			return nil, err
 		}
+		reporter.see(f)
 		for _, k := range f.keys {
 			r.put(k)
 		}
@@ -146,6 +150,7 @@ func (l *Log) replay(
 			r.summaryChanges[line.commit].note(line)
 		}
 	}
+	reporter.flush()
 	return r, nil
 }
 
@@ -187,7 +192,8 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 				return f, damaged(store, *file, int(at.line), err)
 			}
 			key := filehash.KeyOf(line.Path, line.DeletionVector)
-			f.keys = append(f.keys, keyAt{key, at, line.Kind == colstats.AddLine})
+			dataFile := filehash.DataFileBy(key, line.Path, line.DeletionVector)
+			f.keys = append(f.keys, keyAt{key, dataFile, at, line.Kind == colstats.AddLine})
 			if r.summaryChanges != nil {
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
@@ -196,7 +202,8 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 		case colstats.CommitInfoLine:
 			if info, err := parse[*action.CommitInfo](text); err == nil {
 				operation := info.Operation()
-				f.infos = append(f.infos, infoAt{at.commit, colstats.TrustOf(info.EngineInfo(), operation), operation})
+				engine := info.EngineInfo()
+				f.infos = append(f.infos, infoAt{at.commit, colstats.TrustOf(engine, operation), operation, engine})
 			}
 			if int(at.commit) < len(commits)-1 {
 				continue // only the commitInfo of the newest commit is part of a snapshot

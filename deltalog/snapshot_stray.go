@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
 var errStrayRemove = errors.New("only the checkpoint shows whether the table still has that file")
@@ -55,4 +57,86 @@ func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 		c.release()
 	}
 	return nil
+}
+
+// removers returns the data files that commits after the checkpoint have removed, if these removes may be stray: see
+// package ledger. The keys are canonical paths, and the values are versions. Most of the files are gone. If the
+// snapshot has one, the next checkpoint may lack it.
+func (s *Snapshot) removers(ctx context.Context) (map[string]int64, error) {
+	known := s.log.state.Ledger
+	found := map[string]int64{}
+	for _, version := range known.Removers(s.segment.checkpoint.version+1, s.Version) {
+		c, err := s.log.Commit(ctx, version) // the ledger may remember a table that this one has replaced
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range c.Removes {
+			if _, last := known.Basis().Remover(filehash.DataFile([]byte(r.Path)), s.Version); last {
+				found[action.CanonicalPath(r.Path)] = version
+			}
+		}
+	}
+	return found, nil
+}
+
+// reportFiles tells the ledger of the file actions of a commit by which a view moves on.
+func (l *Log) reportFiles(c *Commit) {
+	files := ledger.FileActions{Version: c.Version}
+	if len(c.Removes) > 0 && c.Info != nil {
+		files.Engine = c.Info.EngineInfo()
+	}
+	if files.MayStray() {
+		for _, r := range c.Removes {
+			files.Removed = append(files.Removed, filehash.DataFile([]byte(r.Path)))
+		}
+	}
+	if len(files.Removed) == 0 && !l.state.Ledger.HasRemovals() {
+		return
+	}
+	var line colstats.Line
+	for _, add := range c.adds {
+		_ = line.Scan(add.text) // the same scanner has accepted the line
+		files.Added = append(files.Added, filehash.DataFile(line.Path))
+	}
+	l.state.Ledger.SeeFiles(&files)
+}
+
+// A fileReporter tells the ledger of the file actions in a replay, commit by commit.
+type fileReporter struct {
+	ledger  *ledger.Ledger
+	commits []CommitFile
+	engines map[int32]string // of the commits that have yet to be reported; commitInfo may be the last line
+	current int32
+	files   ledger.FileActions
+}
+
+// see takes the next chunk of the replay.
+func (r *fileReporter) see(f chunkContent) {
+	for _, i := range f.infos {
+		r.engines[i.commit] = i.engine
+	}
+	for _, k := range f.keys {
+		if k.at.commit != r.current {
+			r.flush()
+			r.current = k.at.commit
+		}
+		if k.add {
+			r.files.Added = append(r.files.Added, k.dataFile)
+		} else {
+			r.files.Removed = append(r.files.Removed, k.dataFile)
+		}
+	}
+}
+
+// flush reports the current commit.
+func (r *fileReporter) flush() {
+	if len(r.files.Added)+len(r.files.Removed) == 0 {
+		return
+	}
+	r.files.Version = r.commits[r.current].Version
+	r.files.Engine = r.engines[r.current]
+	r.ledger.SeeFiles(&r.files)
+	delete(r.engines, r.current)
+	r.files.Added = r.files.Added[:0]
+	r.files.Removed = r.files.Removed[:0]
 }

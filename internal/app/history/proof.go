@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
 // Engines write commitInfo for people. A predicate in it lacks the quotes around strings, the types of literals and the
@@ -38,11 +39,7 @@ func readNothing(c *deltalog.Commit) bool {
 // reported, Trino doesn't name itself, and delta-rs leaves the flag out. Spark counts what the query of the append
 // read, also in subqueries, but not what a query that was cached before had read: that is a read of its own, as Delta
 // sees it.
-func tracksReads(engine string) bool {
-	return strings.HasPrefix(engine, "Apache-Spark/") && strings.Contains(engine, " Delta-Lake/") ||
-		strings.HasPrefix(engine, "Databricks-Runtime/") ||
-		engine == "deltaskip" || strings.HasPrefix(engine, "deltaskip/")
-}
+func tracksReads(engine string) bool { return operation.FollowsSpark(engine) }
 
 // appends reports whether an operation only adds rows. An overwrite of an empty table also adds files only, but would
 // have removed what other writers had added. Programs that commit by themselves ("Manual Update") may have read

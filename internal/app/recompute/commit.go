@@ -18,6 +18,7 @@ import (
 )
 
 var (
+	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
 	tableOps       = bridge.Of[bridge.Alterations[deltaskip.Table, deltaskip.Transaction]]()
 	transactionOps = bridge.Of[bridge.Transactions[deltaskip.Transaction, ledger.Basis]]()
 )
@@ -59,8 +60,7 @@ func (r *repair) attempt(ctx context.Context, txn *deltaskip.Transaction) error 
 	committed, err := r.table.Commit(ctx, txn)
 	// Another writer may have logged an add that breaks a rule, such as one that needs a missing table feature.
 	if refusal, ok := errors.AsType[*conflict.TransactionError](err); ok && r.batch.has(refusal.Path) {
-		r.result.Refused[refusal.Path] = errors.New(refusal.Reason)
-		delete(r.batch.files, refusal.Path)
+		r.refuse(refusal.Path, errors.New(refusal.Reason))
 		return nil
 	}
 	if err != nil {
@@ -69,6 +69,12 @@ func (r *repair) attempt(ctx context.Context, txn *deltaskip.Transaction) error 
 	r.result.Version = committed.Version
 	r.result.Commits++
 	return r.countRepaired(committed.Written, adds)
+}
+
+// refuse takes a file out of the batch for good.
+func (r *repair) refuse(path string, reason error) {
+	r.result.Refused[path] = reason
+	delete(r.batch.files, path)
 }
 
 // countRepaired takes the files of a commit out of the batch. If the commit is unknown, all its proposed adds count.
@@ -104,8 +110,17 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 	if err != nil {
 		return nil, err
 	}
+	removers, err := removalOps.Removers(s, ctx)
+	if err != nil {
+		return nil, err
+	}
 	var adds []*action.Add
 	for _, add := range live {
+		// The committer would reject such a file, too, but with it the whole batch.
+		if version, stray := removers[action.CanonicalPath(add.Path)]; stray {
+			r.refuse(add.Path, ledger.StrayRemoveError(version))
+			continue
+		}
 		file := r.batch.files[add.Path]
 		stats := verify.ForAdd(file.stats, add)
 		// Skip a file whose text another repair has corrected. A text that was always right is logged again, because the

@@ -89,6 +89,13 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 	WithCorrection func(s *Snapshot, ctx context.Context, m *Mismatch, read func(*Snapshot) error) error
 }
 
+// Removals has functions of package deltalog, by which no commit reuses a file that a remove has missed: see package
+// ledger.
+type Removals[Log, Snapshot, Commit any] struct {
+	ReportFiles func(*Log, *Commit)
+	Removers    func(*Snapshot, context.Context) (versionsByPath map[string]int64, err error)
+}
+
 // Differences has a function of package deltalog, by which a restore compares two versions.
 type Differences[Snapshot any] struct {
 	Diff func(

@@ -61,6 +61,11 @@ func (s Summary) ReplacesRows(p *action.Protocol, m *action.Metadata) bool {
 	return name == "RESTORE" || strings.Contains(name, "REPLACE TABLE")
 }
 
+// Overwrites reports whether a commit's operation discards the rows of the files that it removes.
+func (s Summary) Overwrites() bool {
+	return strings.EqualFold(s.parsedParameters()["mode"], "Overwrite") || strings.Contains(s.name, "REPLACE TABLE")
+}
+
 // MergedNothing reports whether a commit is a MERGE that changed no row. Spark may rewrite files in such a commit, and
 // writes no change data. So readers of changes ignore its adds and removes.
 func (s Summary) MergedNothing() bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -209,11 +210,11 @@ func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) 
 }
 
 // ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
-// table has already, or a file with their keys that can't be read.
+// table has already, or a file with their keys that can't be read or changed.
 var ofOneCall = []error{
 	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
 	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
-	deletionvector.ErrCorrupt,
+	deletionvector.ErrCorrupt, ledger.ErrStrayRemove,
 }
 
 // mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't

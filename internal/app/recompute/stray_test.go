@@ -1,0 +1,298 @@
+package recompute
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A repair is one of many ways to reuse a file after a stray remove. They share one rule, so they share these tests.
+
+// strayForms change the remove of a file with a deletion vector so that it misses the file.
+var strayForms = map[string]func(*action.Remove){
+	"no vector": func(r *action.Remove) { r.DeletionVector = nil },
+	"another vector": func(r *action.Remove) {
+		other := *r.DeletionVector
+		other.Offset = new(int32(1000))
+		r.DeletionVector = &other
+	},
+	"another spelling": func(r *action.Remove) { r.Path = strings.Replace(r.Path, "part", "%70art", 1) },
+}
+
+// The versions of a strayed table.
+const (
+	beforeStray  = 3
+	strayVersion = 4
+)
+
+// A strayed table has the ids 11 to 29. Its first file has a deletion vector, and false statistics.
+type strayed struct {
+	fixture
+	file *action.Add
+}
+
+func newStrayed(t *testing.T) strayed {
+	f := newFixture(t, 2, properties(vectors, "feature.domainMetadata=supported"))
+	f.lowerMaximum(1)
+	f.check(deleting("id = 10")(f))
+	adds := f.adds()
+	return strayed{f, adds[slices.IndexFunc(adds, func(a *action.Add) bool { return a.DeletionVector != nil })]}
+}
+
+func (f strayed) write(version int64, actions ...action.Action) {
+	var text []byte
+	for _, a := range actions {
+		text = append(action.Append(text, a), '\n')
+	}
+	f.check(f.store.PutIfAbsent(f.Context(), deltalog.CommitName(version), text))
+}
+
+// move commits a copy of the file in its place, as a writer that doesn't name itself.
+func (f strayed) move(form func(*action.Remove), dataChange bool) {
+	data, _, err := f.store.Get(f.Context(), f.file.Path, math.MaxInt32)
+	f.check(err)
+	moved := *f.file
+	moved.Path = "moved.parquet"
+	moved.DataChange = dataChange
+	f.check(f.store.Put(f.Context(), moved.Path, data))
+	remove := f.file.Removal(new(int64(1)), dataChange)
+	form(remove)
+	f.write(strayVersion, remove, &moved)
+}
+
+// checkpoint writes the checkpoint of the move, with or without the old file.
+func (f strayed) checkpoint(keepsFile bool) {
+	s, err := f.log().Snapshot(f.Context(), deltalog.SnapshotOptions{Version: new(int64(strayVersion))})
+	f.check(err)
+	defer s.Close()
+	state, err := s.State(f.Context())
+	f.check(err)
+	state.Adds = func(yield func(*action.Add, error) bool) {
+		for a, err := range s.Adds(f.Context()) {
+			if (err != nil || keepsFile || a.Path != f.file.Path) && !yield(a, err) {
+				return
+			}
+		}
+	}
+	_, err = checkpoint.Write(f.Context(), f.store, state, checkpoint.WriteOptions{})
+	f.check(err)
+}
+
+// checkEachRowOnce checks that a new reader finds all rows that no route deletes, and none twice.
+func (f strayed) checkEachRowOnce() {
+	f.Helper()
+	var want []int64
+	for id := int64(11); id < 30; id++ {
+		want = append(want, id)
+	}
+	want = slices.DeleteFunc(want, func(id int64) bool { return id == 15 })
+	if got := f.ids(f.open(), "id <> 15"); !slices.Equal(got, want) {
+		f.Errorf("the ids are %v, want %v", got, want)
+	}
+}
+
+// tagging returns a transaction that adds the selected files again, with a tag.
+func (f strayed) tagging(dataChange bool) *conflict.Transaction {
+	s := f.snapshot()
+	txn := &conflict.Transaction{}
+	f.check(txn.ReadFrom(s))
+	adds, err := txn.SelectFiles(f.Context(), s, conflict.Read{SQL: "id = 15"})
+	f.check(err)
+	for _, a := range adds {
+		a.DataChange = dataChange
+		a.Tags = map[string]*string{"tier": new("cold")}
+		txn.Actions = append(txn.Actions, a)
+	}
+	return txn
+}
+
+// commit commits with a Log that has read nothing.
+func (f strayed) commit(txn *conflict.Transaction) error {
+	c, err := conflict.OpenCommitter(f.Context(), f.store, conflict.GroupOptions{})
+	f.check(err)
+	defer c.Close()
+	_, err = c.Commit(f.Context(), txn)
+	return err
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// routes are the ways in which a commit reuses an existing file.
+var routes = map[string]func(strayed, *deltaskip.Table) error{
+	"repair": func(f strayed, _ *deltaskip.Table) error {
+		result, err := f.try(f.Context(), Options{})
+		return errors.Join(err, result.Refused[f.file.Path])
+	},
+	"delete": func(f strayed, t *deltaskip.Table) error { return errorOf(t.Delete(f.Context(), "id = 15")) },
+	"update": func(f strayed, t *deltaskip.Table) error {
+		type change struct {
+			Site string `delta:"site"`
+		}
+		return errorOf(t.Update(f.Context(), "id > 0", deltaskip.Set(change{"new"})))
+	},
+	"upsert": func(f strayed, t *deltaskip.Table) error {
+		return errorOf(deltaskip.UpsertRows(f.Context(), t, []row{{ID: 15}}, "id"))
+	},
+	"compact": func(f strayed, t *deltaskip.Table) error {
+		return errorOf(t.Compact(f.Context(), deltaskip.CompactOptions{}))
+	},
+	"backfill": func(f strayed, t *deltaskip.Table) error {
+		return errorOf(t.SetProperties(f.Context(), properties(rowTracking).Properties))
+	},
+	"restore": func(f strayed, t *deltaskip.Table) error {
+		return errorOf(t.Restore(f.Context(), deltaskip.RestoreOptions{Version: new(int64(beforeStray))}))
+	},
+	"tag":             func(f strayed, _ *deltaskip.Table) error { return f.commit(f.tagging(false)) },
+	"tag as new data": func(f strayed, _ *deltaskip.Table) error { return f.commit(f.tagging(true)) },
+	"tag with an engine": func(f strayed, _ *deltaskip.Table) error {
+		return errorOf(conflict.Check(f.Context(), f.tagging(true)))
+	},
+}
+
+func TestNoRouteReusesAFileBeforeTheCheckpointOfAStrayRemove(t *testing.T) {
+	for route, run := range routes {
+		for name, form := range strayForms {
+			for _, dataChange := range []bool{false, true} {
+				t.Run(fmt.Sprintf("%s/%s/dataChange=%t", route, name, dataChange), func(t *testing.T) {
+					f := newStrayed(t)
+					warm := f.open()
+					f.check(errorOf(warm.Delete(t.Context(), "id = 10")))
+					f.move(form, dataChange)
+					for _, table := range []*deltaskip.Table{warm, f.open()} {
+						f.check(table.Refresh(t.Context()))
+						err := run(f, table)
+						if !errors.Is(err, ledger.ErrStrayRemove) || !errors.Is(err, logstore.ErrNotWritten) {
+							t.Errorf("before the checkpoint: %v", err)
+						}
+					}
+					f.checkpoint(false)
+					f.checkEachRowOnce()
+					err := run(f, warm)
+					if errors.Is(err, conflict.ErrCleanedUp) { // the open table had yet to use the checkpoint
+						err = run(f, warm)
+					}
+					f.check(err)
+					f.checkEachRowOnce()
+				})
+			}
+		}
+	}
+}
+
+func TestStrayRemoveOfAWinnerDoublesNoRow(t *testing.T) {
+	for _, route := range []string{"delete", "update", "upsert"} {
+		for name, form := range strayForms {
+			for _, dataChange := range []bool{false, true} {
+				t.Run(fmt.Sprintf("%s/%s/dataChange=%t", route, name, dataChange), func(t *testing.T) {
+					f := newStrayed(t)
+					table := f.open()
+					f.move(form, dataChange)
+					if err := routes[route](f, table); err != nil && !errors.Is(err, ledger.ErrStrayRemove) {
+						t.Error(err)
+					}
+					f.checkpoint(false)
+					f.checkEachRowOnce()
+				})
+			}
+		}
+	}
+}
+
+func TestRepairLosesToAStrayRemove(t *testing.T) {
+	for name, form := range strayForms {
+		for _, at := range moments {
+			t.Run(fmt.Sprintf("%s/%s", name, at), func(t *testing.T) {
+				f := newStrayed(t)
+				f.lowerMaximum(2)
+				result, err := f.repairBeside(at, func() { f.move(form, false) })
+				if err != nil || result.Repaired != 1 || result.Refused[f.file.Path] == nil {
+					t.Errorf("%+v, %v", result, err)
+				}
+				f.checkpoint(false)
+				f.checkEachRowOnce()
+			})
+		}
+	}
+}
+
+func TestCheckpointBetweenSelectionAndCommit(t *testing.T) {
+	for name, form := range strayForms {
+		t.Run(name, func(t *testing.T) {
+			f := newStrayed(t)
+			f.move(form, false)
+			txn := f.tagging(true)
+			f.checkpoint(false)
+			if err := f.commit(txn); !errors.Is(err, conflict.ErrCleanedUp) {
+				t.Error(err)
+			}
+			f.checkEachRowOnce()
+		})
+	}
+}
+
+func TestDoubtEndsIfTheFileStays(t *testing.T) {
+	ends := map[string]func(strayed){
+		"a checkpoint keeps it": func(f strayed) { f.checkpoint(true) },
+		"a commit adds it":      func(f strayed) { f.write(strayVersion+1, f.file) },
+	}
+	for route, run := range routes {
+		for name, end := range ends {
+			t.Run(route+"/"+name, func(t *testing.T) {
+				f := newStrayed(t)
+				table := f.open()
+				f.move(strayForms["no vector"], false)
+				f.check(table.Refresh(t.Context()))
+				end(f)
+				if route != "upsert" { // it would find its key twice
+					f.check(run(f, table))
+				} else if err := run(f, table); errors.Is(err, ledger.ErrStrayRemove) {
+					t.Error(err)
+				}
+			})
+		}
+	}
+}
+
+func TestOtherWorkGoesOnAfterAStrayRemove(t *testing.T) {
+	f := newStrayed(t)
+	f.move(strayForms["no vector"], false)
+	table := f.open()
+	f.check(errorOf(table.Delete(t.Context(), "id = 25")))
+	f.check(errorOf(deltaskip.AppendRows(t.Context(), table, rowsFrom(30))))
+	f.check(errorOf(table.Delete(t.Context(), "id < 20"))) // it keeps no row of the file
+	f.check(errorOf(table.Restore(t.Context(), deltaskip.RestoreOptions{Version: new(int64(beforeStray))})))
+	f.checkpoint(false)
+	f.checkEachRowOnce()
+}
+
+func TestFileThatWasProperlyRemovedMayComeBack(t *testing.T) {
+	f := newStrayed(t)
+	f.write(strayVersion, f.file.Removal(new(int64(1)), true))
+	txn := &conflict.Transaction{Actions: []action.Action{f.file}, ReadFiles: []conflict.ReadFile{}}
+	f.check(txn.ReadFrom(f.snapshot()))
+	f.check(errorOf(conflict.Check(t.Context(), txn)))
+	f.check(f.commit(txn))
+	f.check(deleting("id = 15")(f.fixture))
+	f.checkEachRowOnce()
+}
+
+// An overwrite is the remedy for rows that a stray remove has doubled.
+func TestOverwriteAfterAStrayRemove(t *testing.T) {
+	f := newStrayed(t)
+	f.move(strayForms["another spelling"], true)
+	table := f.open()
+	rows := table.Scan(t.Context(), deltaskip.Query{Version: new(int64(beforeStray))})
+	f.check(errorOf(table.Overwrite(t.Context(), deltaskip.OverwriteOptions{}, rows)))
+	f.checkEachRowOnce()
+}

@@ -1,0 +1,21 @@
+package filehash
+
+import (
+	"bytes"
+
+	"github.com/deltaskip/deltaskip/action"
+)
+
+// DataFile identifies a data file within one process, whatever its deletion vector and the escapes in its path.
+func DataFile(path []byte) uint64 {
+	var stack [512]byte
+	return KeyOf(action.AppendCanonicalPath(stack[:0], path), nil).Lo
+}
+
+// DataFileBy is [DataFile] for a caller that has the file's key. Most files need no second hash then.
+func DataFileBy(key Key, path, deletionVector []byte) uint64 {
+	if len(deletionVector) == 0 && bytes.IndexByte(path, '%') < 0 && bytes.IndexByte(path, ':') < 0 {
+		return key.Lo
+	}
+	return DataFile(path)
+}
