@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
 
-// The size of the table of TestColdCalls, which docs/benchmarks.md names.
+// The size of the table of TestColdCalls.
 const (
 	coldFiles   = 10_000
 	coldCommits = 50 // after the checkpoint
