@@ -182,6 +182,8 @@ type Protocol struct {
 }
 
 // A Txn records the progress of an application, so that the application can make its writes idempotent.
+// The table keeps only the last Version of each AppID, and takes all lower ones for committed. So each concurrent
+// client needs its own AppID, and may have only one write in flight.
 type Txn struct {
 	AppID       string
 	Version     int64

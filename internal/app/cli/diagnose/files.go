@@ -45,7 +45,10 @@ and lists the files that may contain a matching row. The other files are proven 
 If you repeat --where, a file is listed if at least one of the predicates may match.
 
 --format arrow writes an Arrow IPC stream with one row per file, including skipped files: path,
-size, numRecords, partition values, verdict, and the bounds that the predicates use.`,
+size, numRecords, partition values, verdict, and the bounds that the predicates use.
+
+--queries answers each line with a JSON object. Check its field "error" first: if a query fails,
+"candidates" is null and any file may match, but the exit code is still 0.`,
 		Example: `  deltaskip files ./events --where "id < 50 AND site IN ('a', 'b')"
   deltaskip files ./events --where "id < 50" --where "ts >= TIMESTAMP '2026-01-01'" --format json
   deltaskip files ./events --where "id = 7" --first

@@ -33,7 +33,9 @@ func (a *app) overwriteCommand() *cobra.Command {
 		Short: "Replace all rows, or those that match a predicate",
 		Long: `overwrite replaces rows of a table with those of the input, in one commit: readers see the old rows
 or the new ones. It counts the old rows, shows a few, and asks first. If others change them by the
-time you answer, it asks again. Scripts add --yes.`,
+time you answer, it asks again. Scripts add --yes.
+
+Without --where, it replaces all rows, including those of partitions that the input lacks.`,
 		Example: `  deltaskip overwrite ./prices prices.csv
   deltaskip overwrite ./events monday.parquet --where "day = DATE '2026-01-05'" --yes`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
