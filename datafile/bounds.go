@@ -158,8 +158,11 @@ func (b *numbers[T]) append(dst []byte, v T, upper bool) ([]byte, bool) {
 	return b.text(dst, v, upper), true
 }
 
-// floats are the bounds of floats. NaN is greater than every number. A maximum of zero is never negative, because some
-// readers take -0.0 for less than 0.0, and would skip the file when they look for zeros. Spark's maxima can be -0.0.
+// floats are the bounds of floats. A maximum of zero is never negative, because some readers take -0.0 for less than
+// 0.0, and would skip the file when they look for zeros. Spark's maxima can be -0.0.
+//
+// A column with a NaN has no bounds, because no pair is right for all readers. Spark needs NaN as the maximum. The
+// PyArrow reader of delta-rs takes each bound for a fact about every row, and no comparison with NaN holds there.
 type floats[T float32 | float64] struct {
 	values     func(arrow.Array) []T
 	lo, hi     T // of the numbers; not NaN
@@ -193,18 +196,26 @@ func (b *floats[T]) add(a arrow.Array, rows bitmap) {
 }
 
 func (b *floats[T]) appendLower(dst []byte) ([]byte, bool) {
-	if !b.found && !b.nan {
+	if !b.found || b.nan {
 		return dst, false
 	}
-	return appendFloat(dst, float64(b.lo), !b.found), true
+	return appendFloat(dst, float64(b.lo)), true
 }
 
 func (b *floats[T]) appendUpper(dst []byte) ([]byte, bool) {
-	if !b.found && !b.nan {
+	if !b.found || b.nan {
 		return dst, false
 	}
-	return appendFloat(dst, float64(b.hi)+0, b.nan), true // -0.0 + 0 is 0.0
+	return appendFloat(dst, float64(b.hi)+0), true // -0.0 + 0 is 0.0
 }
+
+// given are bounds that another writer has logged, as JSON. Each is nil if there is none.
+type given struct{ lower, upper []byte }
+
+func (given) add(arrow.Array, bitmap) {}
+
+func (b given) appendLower(dst []byte) ([]byte, bool) { return append(dst, b.lower...), b.lower != nil }
+func (b given) appendUpper(dst []byte) ([]byte, bool) { return append(dst, b.upper...), b.upper != nil }
 
 // decimals are the bounds of decimals, as unscaled numbers.
 type decimals struct {

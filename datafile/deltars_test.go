@@ -64,10 +64,10 @@ func TestStatisticsBesideThoseOfDeltaRS(t *testing.T) {
 // sameBound reports whether two texts are bounds of the same rows, ours first.
 func sameBound(t *testing.T, kind schema.Kind, a, b string) bool {
 	switch kind {
-	case schema.Double, schema.Float: // delta-rs leaves NaN out
+	case schema.Double, schema.Float:
 		x, err := strconv.ParseFloat(a, 64)
 		y, err2 := strconv.ParseFloat(b, 64)
-		return a == `"NaN"` || err == nil && err2 == nil && (x == y || kind == schema.Float && float32(x) == float32(y))
+		return err == nil && err2 == nil && (x == y || kind == schema.Float && float32(x) == float32(y))
 	case schema.Decimal: // delta-rs rounds them, and cuts those without a scale to the range of a 64-bit integer
 		x, err := strconv.ParseFloat(a, 64)
 		y, err2 := strconv.ParseFloat(b, 64)

@@ -29,7 +29,8 @@ package datafile
 //
 // Invariants:
 //
-//  1. No row lies outside the bounds of its file, in Spark's order: strings by their bytes, NaN after all numbers.
+//  1. No row lies outside the bounds of its file, in Spark's order: strings by their bytes. A column with a NaN has
+//     no bounds.
 //  2. The statistics of a footer never say more than those of the rows.
 //  3. After an error, a [Writer] leaves no data file behind, unless the store failed to delete it.
 //  4. An error about rows is a [*RowError], which names the column and, if there is one, the row.

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"encoding/json"
+	"math"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -156,6 +157,12 @@ func TestRowsLieWithinTheirBounds(t *testing.T) {
 			b.add(values, present(values))
 			lower, hasLower := b.appendLower(nil)
 			upper, hasUpper := b.appendUpper(nil)
+			if hasNaN(values, field.Type) {
+				if hasLower || hasUpper {
+					rt.Fatalf("%s has the bounds %s and %s", values, lower, upper)
+				}
+				continue
+			}
 			for row := range n {
 				if values.IsNull(row) {
 					continue
@@ -171,6 +178,15 @@ func TestRowsLieWithinTheirBounds(t *testing.T) {
 			}
 		}
 	})
+}
+
+func hasNaN(values arrow.Array, typ schema.Type) bool {
+	for row := range values.Len() {
+		if values.IsValid(row) && math.IsNaN(cell.At(values, typ, row).F) {
+			return true
+		}
+	}
+	return false
 }
 
 // parseBound reads a bound as Spark casts its text.

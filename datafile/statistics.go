@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/schema"
@@ -39,17 +40,28 @@ func (t *Table) newStatistics() *statistics {
 	return s
 }
 
-// statisticsText returns the statistics of a file whose rows the caller has read. summary describes a column: extremes
-// includes its least and its greatest value, and is nil if the type has no bounds. statisticsText releases that array.
-func (t *Table) statisticsText(rows int64, summary func(*schema.Column) (nulls int64, extremes arrow.Array)) string {
+// statisticsText returns the statistics of a file whose rows the caller has read. They cover the indexed columns, and
+// some more. statisticsText releases the arrays of the summaries.
+func (t *Table) statisticsText(
+	rows int64, more []*schema.Column, summarize func(*schema.Column) bridge.Summary[arrow.Array],
+) string {
 	s := t.newStatistics()
 	s.rows = rows
+	for _, c := range more {
+		isIndexed := slices.ContainsFunc(t.indexed, func(o *schema.Column) bool { return slices.Equal(o.Path, c.Path) })
+		if !isIndexed {
+			s.nodes = t.insert(s.nodes, t.files, c, 0)
+		}
+	}
 	for _, n := range s.leaves() {
-		nulls, extremes := summary(n.column)
-		n.nulls = nulls
-		if extremes != nil {
-			n.bounds.add(extremes, nil)
-			extremes.Release()
+		summary := summarize(n.column)
+		n.nulls = summary.Nulls
+		switch {
+		case summary.Extremes != nil:
+			n.bounds.add(summary.Extremes, nil)
+			summary.Extremes.Release()
+		case summary.Lower != nil || summary.Upper != nil:
+			n.bounds = given{summary.Lower, summary.Upper}
 		}
 	}
 	return s.json()

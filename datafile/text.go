@@ -52,15 +52,12 @@ func timestampText(kind schema.Kind) func([]byte, arrow.Timestamp, bool) []byte 
 // year10000 is the first millisecond after the year 9999.
 const year10000 = 253_402_300_800_000
 
-// appendFloat appends a number, or a string for the values that JSON lacks.
+// appendFloat appends a number, or a string for an infinity, which JSON lacks.
 //
 // Unlike in Spark, a float has the digits of its double. The float 0.1 is 0.10000000149011612, and once its column is
 // widened, the text 0.1 would be no bound of it. The longer text is right for both types.
-func appendFloat(dst []byte, v float64, nan bool) []byte {
-	if nan {
-		v = math.NaN()
-	}
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+func appendFloat(dst []byte, v float64) []byte {
+	if math.IsInf(v, 0) {
 		return append(append(append(dst, '"'), javatext.Float(v, 64)...), '"')
 	}
 	return append(dst, javatext.Float(v, 64)...)

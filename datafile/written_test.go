@@ -106,8 +106,9 @@ func replayFiles(t *testing.T, dir string) (files []writtenFile, _ error) {
 }
 
 // TestStatisticsAreThoseOfSpark reads the data files of tables that Spark wrote, and compares the statistics with those
-// that Spark logged. Only two things differ. Spark rounds maxima of timestamps down to milliseconds, which hides rows
-// from some readers. And it gives floats too few digits for the doubles that they may become.
+// that Spark logged. Only three things differ. Spark rounds maxima of timestamps down to milliseconds, and logs NaN as
+// a bound, which both hide rows from some readers. And it gives floats too few digits for the doubles that they may
+// become.
 func TestStatisticsAreThoseOfSpark(t *testing.T) {
 	compared := 0
 	for _, dir := range folders(t, filepath.Join("testdata", "spark-4.1")) {
@@ -128,6 +129,8 @@ func TestStatisticsAreThoseOfSpark(t *testing.T) {
 				}
 				want := *f.add
 				sparks := withDoubleDigits(t, f.table, parse(t, want.Stats))
+				members := sparks.(map[string]any)
+				dropNaNBounds(f.table.files, members["minValues"], members["maxValues"])
 				if diff := cmp.Diff(sparks, parse(t, got.Stats), roundedTimes, zeros); diff != "" {
 					t.Errorf("%s: Spark's statistics are not ours:\n%s", want.Path, diff)
 				}
@@ -222,6 +225,21 @@ func withDoubleDigits(t *testing.T, table *Table, stats any) any {
 		}
 	}
 	return stats
+}
+
+// dropNaNBounds deletes both bounds of the float fields whose maximum is NaN, also in structs.
+func dropNaNBounds(fields []*schema.Field, minValues, maxValues any) {
+	minima, _ := minValues.(map[string]any)
+	maxima, _ := maxValues.(map[string]any)
+	for _, f := range fields {
+		switch name := f.PhysicalName; {
+		case f.Type.Kind == schema.Struct:
+			dropNaNBounds(f.Type.Nested.Fields, minima[name], maxima[name])
+		case f.Type.Kind != schema.String && maxima[name] == "NaN":
+			delete(minima, name)
+			delete(maxima, name)
+		}
+	}
 }
 
 var inMaxValues = func(p cmp.Path) bool { return strings.Contains(p.GoString(), `"maxValues"`) }

@@ -140,10 +140,22 @@ func TestVerifyFindsReversedBounds(t *testing.T) {
 func TestVerifyExpectsNaNUnlessTheWriterCountsIt(t *testing.T) {
 	s := newSandbox(t, map[string]string{"rows.csv": "y\n3.5\nNaN\n"})
 	s.run("append t rows.csv --create --schema 'y double'", exitDone)
-	s.falsify(`"y":"NaN"`, `"y":3.5`)
+	s.falsify(`Values":{}`, `Values":{"y":3.5}`)
 	s.run("stats t --verify", exitDone)
 	s.editLog("*.json", `"engineInfo":"`, `"engineInfo":"Apache-Spark/4.0.0 Delta-Lake/4.0.0 `)
 	s.run("stats t --verify", exitConflict, "y: the logged maximum is 3.5, but the file has NaN")
+}
+
+// Other readers skip files by these bounds, although the engine doesn't.
+func TestFalseBoundsOfCharAreFoundAndRepaired(t *testing.T) {
+	s := newSandbox(t, map[string]string{"rows.csv": "code\naa\nzz\n"})
+	s.run("append t rows.csv --create --schema 'code string'", exitDone)
+	s.editLog("*", `\"metadata\":{}`, `\"metadata\":{\"__CHAR_VARCHAR_TYPE_STRING\":\"char(2)\"}`)
+	s.run("stats t --verify", exitDone)
+	s.falsify(`"zz"`, `"mm"`)
+	s.run("stats t --verify", exitConflict, `code: the logged maximum is "mm"`)
+	s.run("stats t --recompute --yes", exitDone, "repaired the statistics of 1 file")
+	s.run("stats t --verify", exitDone)
 }
 
 func TestVerifyIgnoresDeletedRows(t *testing.T) {

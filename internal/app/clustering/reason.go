@@ -96,6 +96,8 @@ func (m *measurer) whyUnbounded(c *schema.Column, add *action.Add) string {
 	case !bounds && mapped && in("minValues", c.Path):
 		return fmt.Sprintf("the statistics name it %s, but under column mapping its name in files is %s",
 			c, strings.Join(physical, "."))
+	case !bounds && in("nullCount", physical) && (c.Type.Kind == schema.Float || c.Type.Kind == schema.Double):
+		return "the statistics have a null count but no minimum and maximum, which is right for a file with NaN"
 	case !bounds && in("nullCount", physical):
 		return "the statistics have a null count but no minimum and maximum"
 	case !bounds:

@@ -209,7 +209,7 @@ func TestPropertiesChooseTheColumns(t *testing.T) {
 	ask("id,amount", 1, `{"id":19,"amount":1900}`)
 	ask("id", 0, `{"id":19,"amount":1900}`)
 	f.lowerMaximum(4)
-	ask("id", 1, `{"id":19}`)
+	ask("id", 1, `{"id":19,"amount":1900}`)
 }
 
 func TestSomeStatisticsAreNotWorthACommit(t *testing.T) {

@@ -45,7 +45,7 @@ type result struct {
 	failure    *Failure
 
 	// Only [Restate] sets these.
-	incomplete bool   // the statistics are true, but some are missing
+	incomplete bool   // the statistics are true, but some are missing or unusable
 	restated   string // the statistics that the file should get; empty if it needs none
 }
 
@@ -99,7 +99,7 @@ func (v *verifier) compare(ctx context.Context, f *file, r *result) error {
 	if err := v.record(f, contradictions(claims, live), live, r); err != nil || v.writer == nil {
 		return err
 	}
-	return v.restate(r, inText, v.statisticsOf(data.Rows, all))
+	return v.restate(ctx, r, data, inText, all)
 }
 
 // record adds each false statistic to a result once, with its source and its logged value.

@@ -31,6 +31,9 @@ func (v *verifier) isIncomplete(add *action.Add, logged []claim, computed string
 		kind := c.column.Type.Kind
 		return isOptional(kind) || losesFloats && (kind == schema.Float || kind == schema.Double)
 	})
+	for i, c := range claims { // a checkpoint's struct may lack bounds of char(n), and the engine doesn't use them
+		claims[i].bounded = c.bounded && !v.padded[c.column.Field]
+	}
 	// A logged value may prove nothing, such as a bound from a footer. And a missing one may not show in the claims,
 	// such as one of two bounds.
 	return provesMore(claims, logged) || v.lacksValue(add, computed, claims), nil

@@ -3,6 +3,7 @@ package verify
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -54,15 +55,26 @@ func (v *verifier) prepareRestating() error {
 	return err
 }
 
-// statisticsOf returns the text that the writer would log for a file.
-func (v *verifier) statisticsOf(count int64, rows summaries) string {
-	return statisticsOps.Text(v.writer, count, func(written *schema.Column) (int64, arrow.Array) {
+// statisticsOf returns the text that the writer would log for a file, together with what is kept of some columns.
+func (v *verifier) statisticsOf(count int64, rows summaries, kept []loggedColumn) string {
+	var more []*schema.Column
+	foreign := map[*schema.Column]loggedColumn{}
+	for _, l := range kept {
+		more = append(more, l.column)
+		if l.hasForeignBounds() {
+			foreign[l.column] = l
+		}
+	}
+	return statisticsOps.Text(v.writer, count, more, func(written *schema.Column) bridge.Summary[arrow.Array] {
 		c, _ := v.table.Lookup(written.Path...) // the writer has parsed the same schema
 		s := rows[c]
-		if !statsname.ExpectsBounds(c) {
-			return s.nulls, nil
+		summary := bridge.Summary[arrow.Array]{Nulls: s.nulls}
+		if l, ok := foreign[c]; ok {
+			summary.Lower, summary.Upper = l.trueBounds(s)
+		} else if statsname.ExpectsBounds(c) {
+			summary.Extremes = v.extremeValues(s, c.Type)
 		}
-		return s.nulls, v.extremeValues(s, c.Type)
+		return summary
 	})
 }
 
@@ -84,13 +96,24 @@ func (v *verifier) extremeValues(s *summary, t schema.Type) arrow.Array {
 	return b.NewArray()
 }
 
-// restate decides whether a file gets new statistics. logged has the claims of its present text.
-func (v *verifier) restate(r *result, logged []claim, computed string) (err error) {
+// restate decides whether a file gets new statistics. claims are those of its present text, and all describes its rows,
+// including deleted ones.
+func (v *verifier) restate(ctx context.Context, r *result, data *dataFile, claims []claim, all summaries) error {
+	logged := v.loggedColumns(r.add.Stats)
 	if len(r.falsehoods) == 0 {
-		r.incomplete, err = v.isIncomplete(r.add, logged, ForAdd(computed, r.add))
+		lacks, err := v.isIncomplete(r.add, claims, ForAdd(v.statisticsOf(data.Rows, all, nil), r.add))
+		if err != nil {
+			return err
+		}
+		r.incomplete = lacks || slices.ContainsFunc(logged, loggedColumn.hasNaNBound)
+		if !r.incomplete {
+			return nil
+		}
 	}
-	if len(r.falsehoods) > 0 || r.incomplete {
-		r.restated = computed
+	kept, all, err := v.summarizeKept(ctx, data, logged, all)
+	if err != nil {
+		return err
 	}
-	return err
+	r.restated = v.statisticsOf(data.Rows, all, kept)
+	return nil
 }

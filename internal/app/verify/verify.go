@@ -68,7 +68,7 @@ func Table(ctx context.Context, s *deltalog.Snapshot, o Options) (*Report, error
 func checkFiles(ctx context.Context, s *deltalog.Snapshot, o Options, visit Visitor) (report *Report, err error) {
 	o.Allocator = zeroed.Allocator(o.Allocator)
 	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // passes match files by position
-		table, err := s.Table()
+		table, padded, err := asStored(s)
 		if err != nil {
 			return err
 		}
@@ -76,6 +76,7 @@ func checkFiles(ctx context.Context, s *deltalog.Snapshot, o Options, visit Visi
 			Options:  o,
 			snapshot: s,
 			table:    table,
+			padded:   padded,
 			layouts:  layoutsOf(table, dataColumns(table, o.Columns)),
 			reader:   newReader(table, o),
 		}
@@ -95,7 +96,8 @@ func checkFiles(ctx context.Context, s *deltalog.Snapshot, o Options, visit Visi
 type verifier struct {
 	Options
 	snapshot *deltalog.Snapshot
-	table    *schema.Table
+	table    *schema.Table          // see asStored
+	padded   map[*schema.Field]bool // the fields of table that are char(n)
 	layouts  []*colstats.Layout
 	reader   *reader
 
@@ -162,6 +164,26 @@ func (r *Report) add(file *result, maxListed int) {
 	if len(r.Unreadable) < maxListed {
 		r.Unreadable = append(r.Unreadable, *file.failure)
 	}
+}
+
+// asStored returns the schema of a snapshot with plain strings in place of the data columns of type char(n), and these
+// fields. The engine ignores their bounds, because it pads the values. Other readers compare them as they are stored.
+func asStored(s *deltalog.Snapshot) (table *schema.Table, padded map[*schema.Field]bool, err error) {
+	if _, err := s.Table(); err != nil { // its error says what is damaged
+		return nil, nil, err
+	}
+	m := s.Metadata
+	if table, err = schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration); err != nil {
+		return nil, nil, err
+	}
+	padded = map[*schema.Field]bool{}
+	for _, c := range dataColumns(table, nil) {
+		if c.Field.Char > 0 {
+			c.Field.Char = 0
+			padded[c.Field] = true
+		}
+	}
+	return table, padded, nil
 }
 
 // dataColumns returns the chosen columns and all fields below them. It leaves out partition columns, whose values come

@@ -163,7 +163,16 @@ type DataFiles[Table, Add any] struct {
 
 // Statistics has a function of package datafile, by which the command writes the statistics of an existing file.
 type Statistics[Table, Column, Array any] struct {
-	Text func(t *Table, rows int64, summary func(*Column) (nulls int64, extremes Array)) string
+	Text func(t *Table, rows int64, more []*Column, summarize func(*Column) Summary[Array]) string
+}
+
+// A Summary describes a column of a file for [Statistics].
+type Summary[Array any] struct {
+	Nulls int64
+	// Extremes includes the least and the greatest value. It is nil if package datafile has no bounds for the type.
+	Extremes Array
+	// Lower and Upper are bounds for such a type, as JSON. Each may be nil.
+	Lower, Upper []byte
 }
 
 // Committers has functions of package conflict, by which an open table keeps in step with its committer.
