@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
@@ -267,7 +268,7 @@ func (c *Checker) winners(
 	}
 	read := func(ctx context.Context, f deltalog.CommitFile) (*winner, error) {
 		w, err := c.o.Cache.winner(ctx, c.table, f, func() (*winner, error) {
-			return c.readWinner(ctx, f.Version, checks, questions)
+			return c.readWinner(caching.Listed(ctx, f.Entry), f.Version, checks, questions)
 		})
 		if errors.Is(err, logstore.ErrNotFound) {
 			c.listed.forget() // cleaned up meanwhile: the next listing will report the missing versions

@@ -122,7 +122,7 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	case skippable, fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
 		return false, nil
 	}
-	switch err := c.follow(ctx, state.Metadata.ID, state.Version+1, newest, inFlight); {
+	switch err := c.follow(ctx, state, files, inFlight); {
 	case err != nil && skippable: // a head may not need that commit, and has no limit on its size
 		return false, nil
 	case errors.Is(err, logstore.ErrNotFound): // cleaned up since the listing
@@ -134,9 +134,12 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	return true, nil
 }
 
-// follow moves the tail on by some commits. It reads them by name, because a listing may not show the newest ones yet.
-func (c *Committer) follow(ctx context.Context, table string, from, to int64, inFlight int) error {
-	for commit, err := range logtail.Read(ctx, from, to, inFlight, c.log.Commit) {
+// follow moves the tail on by the listed commits after a state.
+func (c *Committer) follow(ctx context.Context, state *deltalog.Head, files []deltalog.CommitFile, inFlight int) error {
+	table := state.Metadata.ID
+	last := state.Version + int64(len(files))
+	listed := fileindex.AsListed(ctx, files)
+	for commit, err := range logtail.Read(listed, state.Version+1, last, inFlight, c.log.Commit) {
 		if err != nil {
 			return err
 		}
@@ -195,8 +198,8 @@ func (c *Committer) joinTail(m *member) {
 func (c *Committer) stateAt(ctx context.Context, table string, version int64) (*deltalog.Head, error) {
 	if newest := c.tail.newestState(); newest != nil && newest.Version < version &&
 		version <= newest.Version+maxFollowed {
-		err := c.follow(ctx, table, newest.Version+1, version, maxFollowed)
-		if err != nil && !errors.Is(err, logstore.ErrNotFound) {
+		c.recordEndAt(newest) // spares a listing if that version has just been read
+		if _, err := c.readOn(ctx, int(version-newest.Version)); err != nil {
 			return nil, err
 		}
 	}
@@ -296,7 +299,7 @@ func (c *Committer) commitsBetween(
 			yield(nil, err)
 			return
 		}
-		logtail.Read(ctx, from, to, maxFollowed, c.log.Commit)(yield)
+		logtail.Read(fileindex.AsListed(ctx, files), from, to, maxFollowed, c.log.Commit)(yield)
 	}
 }
 

@@ -138,6 +138,21 @@ func (g *commitGroup) answerFound(ctx context.Context, m *member, found *landedE
 	g.answer(m)
 }
 
+// answerIfOwn answers the members whose own commit has the name of a version that the log can't be followed to. Other
+// members aren't checked against that commit, because the table may not have it. After a failed read, it does nothing.
+func (g *commitGroup) answerIfOwn(ctx context.Context, version int64) {
+	commit, err := g.c.log.Commit(ctx, version)
+	if err != nil {
+		return
+	}
+	w := newWinner(commit)
+	for _, m := range slices.Clone(g.members) {
+		if id, own := w.holds(m.candidate.ids); own {
+			g.answerFound(ctx, m, &landedError{commit, id})
+		}
+	}
+}
+
 // deleteBuried deletes one of the group's own commits from the log's past, where it would be taken for a part of the
 // table's history. It returns the error for the members. Deleting the commit is safe: a checkpoint of the same version
 // or a newer one exists, so no reader of the newest version needs the file. A writer that has built on the commit has

@@ -176,11 +176,16 @@ func (g *commitGroup) listNext(ctx context.Context) error {
 	}
 	if gap := (*deltalog.GapError)(nil); errors.As(err, &gap) && (gap.CleanedUp || gap.Version < from) {
 		g.c.tail.forget() // the log cannot be followed from what is known
+		g.answerIfOwn(ctx, from)
 	}
 	if err != nil {
 		return err
 	}
-	err = g.checkAgainst(ctx, from, g.recording(g.c.checker.winners(ctx, g.checkStates(), files)))
+	winners := g.c.checker.winners(ctx, g.checkStates(), files)
+	if from > 0 { // no listing shows whether version 0 was written after a clean-up, so the tail must not begin with it
+		winners = g.recording(winners)
+	}
+	err = g.checkAgainst(ctx, from, winners)
 	if err == nil && len(g.members) > 0 {
 		g.on(notFound)
 	}

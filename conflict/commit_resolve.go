@@ -72,14 +72,22 @@ func (c *Committer) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, 
 }
 
 // mayBeReused reports whether the commit of a version may have been written after a clean-up deleted another commit of
-// that name. The version before it is then gone, too.
+// that name.
 func (c *Committer) mayBeReused(ctx context.Context, version int64) (bool, error) {
 	place, err := c.log.Locate(ctx, version)
 	if err != nil || place == deltalog.InForce || version == 0 {
 		return place != deltalog.InForce, err
 	}
 	before, err := c.checker.unlisted(ctx, version-1)
-	return len(before) == 0, err
+	if err != nil || len(before) == 0 {
+		return true, err
+	}
+	// A clean-up may leave the version before it. The commit may also be newer than the first listing.
+	s, err := extent(ctx, c.log, version)
+	if err != nil {
+		return true, err
+	}
+	return len(s.Gone) > 0 && s.Gone[0].First == version, nil
 }
 
 // FindOptions configure where [FindTransaction] searches. The zero FindOptions searches the whole log.

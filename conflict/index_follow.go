@@ -72,14 +72,18 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 	if !continued || x.files.PrefersCheckpoint(ctx, head.Version, len(files)) {
 		return x.jump(ctx, forgetFiles)
 	}
+	first := head.Version + 1
 	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
-		if c := confirmed[version]; c != nil {
+		// A commit that was read beside the listing may be a later file than the listed one.
+		c := confirmed[version]
+		if c != nil && !logtail.MuchLater(c.Entry.ModTime, files[version-first].Entry.ModTime) {
 			return c, nil
 		}
 		return x.log.Commit(ctx, version)
 	}
 	last := head.Version + int64(len(files))
-	for c, err := range logtail.Read(ctx, head.Version+1, last, fileindex.ReadAhead(files), read) {
+	listed := fileindex.AsListed(ctx, files)
+	for c, err := range logtail.Read(listed, first, last, fileindex.ReadAhead(files), read) {
 		if err == nil {
 			head, err = head.After(c)
 		}

@@ -82,6 +82,11 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	if err != nil {
 		return nil, nil, errtext.Errorf("deltalog: %w", err)
 	}
+	if listed, ok := caching.ListedEntry(ctx, CommitName(version)); ok {
+		if err := l.checkStillListed(ctx, version, listed, entry); err != nil {
+			return nil, nil, err
+		}
+	}
 	c, batch, err := parseCommit(version, entry, data, l.o.MaxActionBytes, demand)
 	if err != nil { // an invalid text may have overwritten a commit, too
 		caching.Forget(store, entry)

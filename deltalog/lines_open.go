@@ -92,10 +92,18 @@ func (l *Log) opened(ctx context.Context, s selection) iter.Seq2[openCommit, err
 		if text := s.cache.text(i); text != nil {
 			return openCommit{index: i, name: s.commits[i].Entry.Name, reader: bytes.NewReader(text)}, nil
 		}
-		o, err := l.openCommit(ctx, s.commits[i])
+		c := s.commits[i]
+		o, err := l.openCommit(ctx, c)
+		if err != nil {
+			return o, err
+		}
+		if err := l.checkStillListed(ctx, c.Version, c.Entry, o.entry); err != nil {
+			o.close()
+			return openCommit{}, err
+		}
 		o.index = i
 		o.readAhead(ctx)
-		return o, err
+		return o, nil
 	}
 	workers := max(l.o.Workers, openAhead)
 	if storekind.IsRemote(l.store) {

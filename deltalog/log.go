@@ -90,15 +90,14 @@ type CommitFile struct {
 }
 
 // Since lists the commits after a version, in order. If a commit is missing between them, or right after the given
-// version, the error is a [GapError].
+// version, the error is a [GapError]. A commit also counts as missing if it may have been written after a clean-up
+// freed its name. Such a commit isn't part of the table, and the one that it replaced is gone.
 func (l *Log) Since(ctx context.Context, version int64) ([]CommitFile, error) {
 	return withoutGaps(func() ([]CommitFile, error) { return l.since(ctx, version) })
 }
 
 // After is like [Log.Since], for a transaction that read the given version, maybe long ago. If the log no longer has
-// that version or a later one, the error is a [GapError]. It is also a GapError if a clean-up deleted the commits right
-// after that version, and other commits have been written under their names since. These aren't part of the table, and
-// the commits that they replaced are gone.
+// that version or a later one, the error is a [GapError].
 func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
 		return l.Since(ctx, version)
@@ -121,14 +120,7 @@ func (l *Log) atAndAfter(ctx context.Context, version int64) (own logstore.Entry
 		if at := between(ls.commits, version, version); len(at) > 0 {
 			own = at[0].Entry
 		}
-		commits, err := ls.after(version)
-		if n := ls.strays(version, commits); n > 0 {
-			return nil, &GapError{
-				Version: version + int64(len(commits)), Missing: []Range{{version + 1, version + int64(n)}},
-				CleanedUp: true,
-			}
-		}
-		return commits, err
+		return l.trustedAfter(ctx, ls, version)
 	})
 	return own, later, err
 }
@@ -138,7 +130,7 @@ func (l *Log) since(ctx context.Context, version int64) ([]CommitFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ls.after(version)
+	return l.trustedAfter(ctx, ls, version)
 }
 
 // after returns the commits after a version. The listing must include all of them.

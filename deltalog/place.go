@@ -81,19 +81,3 @@ func (l *Log) Locate(ctx context.Context, version int64) (Place, error) {
 	}
 	return Unclear, nil
 }
-
-// strays returns how many of the first commits after a version were written later than the commits that follow them.
-// This makes them suspicious if the version's own commit is gone and a checkpoint covers them. Otherwise the store's
-// clock was set back.
-func (ls *listing) strays(version int64, commits []CommitFile) int {
-	if version < 0 || len(between(ls.commits, version, version)) == 1 {
-		return 0
-	}
-	for n := len(commits) - 1; n > 0; n-- {
-		if ls.checkpoints != nil && ls.checkpoints[0].version >= commits[n-1].Version &&
-			commits[n-1].Entry.ModTime.After(commits[n].Entry.ModTime) {
-			return n
-		}
-	}
-	return 0
-}

@@ -82,13 +82,25 @@ func TestAfter(t *testing.T) {
 		{"a clean-up", map[string]int{"6": 6, "6c": 6, "7": 7}, "", "[4 to 5]"},
 		{"a clean-up, and what was written into the gap", map[string]int{"4": 9, "5": 8, "6": 6, "6c": 6, "7": 7},
 			"", "[4 to 5]"},
-		{"the clock was set back", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"the clock was set back", map[string]int{"0": 0, "1": 1, "2": 2, "3": 3, "4": 9, "5": 5, "5c": 5},
+			"[4 5]", ""},
+		{"the same after a clean-up", map[string]int{"2": 2, "2c": 2, "3": 3, "4": 9, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"the same without a later checkpoint", map[string]int{"3": 3, "3c": 3, "4": 9, "5": 5}, "[4 5]", ""},
+		{"a copy in reverse order", map[string]int{"3": 9, "3c": 9, "4": 7, "5": 5, "5c": 3}, "[4 5]", ""},
+		{"a clean-up that has stopped", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"the same without times", map[string]int{"3": 3, "4": 4, "5": noTime, "5c": noTime}, "[4 5]", ""},
+		{"a write into its only gap", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
+		{"the same further on", map[string]int{"3": 3, "4": 4, "5": 9, "6": 6, "6c": 6}, "", "[5]"},
+		{"the same with a newer checkpoint", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 10}, "", "[4]"},
+		{"the same before another gap", map[string]int{"3": 3, "4": 9, "5": 5, "7": 7, "7c": 7}, "", "[4 6]"},
+		{"a write after a checkpoint that has stayed", map[string]int{"3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
+		{"two writes there", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"another table", map[string]int{"0": 0, "1": 1}, "", "[3]"},
 	} {
 		files, err := logOf(t, tt.files).After(t.Context(), 3)
 		var gap *GapError
 		if errors.As(err, &gap) {
-			if got := fmt.Sprint(gap.Missing); got != tt.missing || gap.CleanedUp != (tt.missing == "[4 to 5]") {
+			if got := fmt.Sprint(gap.Missing); got != tt.missing || gap.CleanedUp != (tt.name != "another table") {
 				t.Errorf("%s: %+v", tt.name, gap)
 			}
 			continue

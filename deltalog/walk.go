@@ -105,11 +105,10 @@ func (w *walk) list(ctx context.Context) ([]CommitFile, error) {
 	if n := len(before); n > 0 && !w.started && before[n-1].Version == read {
 		w.started, w.fileTime = true, ls.times(before)[n-1]
 	}
-	commits, err := ls.after(read)
-	if n := int64(ls.strays(read, commits)); n > 0 && w.started { // see [Log.After]
-		return nil, &GapError{Version: read + n, Missing: []Range{{w.next, read + n}}, CleanedUp: true}
+	if !w.started { // the caller has asked for the oldest files, and continues no version with them
+		return ls.after(read)
 	}
-	return commits, err
+	return w.log.trustedAfter(ctx, ls, read)
 }
 
 // checkListing returns an error if a listing is that of another table.

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/volume"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -387,7 +388,8 @@ func (g *garbage) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for c, err := range readCommits(ctx, g.log, g.head.Version, g.head.Version+int64(len(newer))) {
+	listed := fileindex.AsListed(ctx, newer)
+	for c, err := range readCommits(listed, g.log, g.head.Version, g.head.Version+int64(len(newer))) {
 		if err == nil {
 			err = g.follow(c)
 		}

@@ -79,7 +79,8 @@ func Bypass(ctx context.Context) context.Context { return context.WithValue(ctx,
 func Bypassed(ctx context.Context) bool { return ctx.Value(bypassKey{}) != nil }
 
 // Listed returns a context for reading files that the caller has listed. They must be sorted by name. A cache may
-// return what they held then, so don't pass the context to code that asks whether a file has changed.
+// return what they held then, so don't pass the context to code that asks whether a file has changed. A commit that
+// a late write has replaced since then counts as missing, with or without a cache.
 func Listed(ctx context.Context, files ...logstore.Entry) context.Context {
 	return context.WithValue(ctx, listedKey{}, files)
 }

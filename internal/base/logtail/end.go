@@ -31,6 +31,12 @@ func Recent(then, now time.Time) bool {
 	return passed >= 0 && max(passed, now.Round(0).Sub(then.Round(0))) < SparedAge
 }
 
+// MuchLater reports whether so much time lies between two files that a clean-up may have come in between. Shorter
+// times are common: some writers prepare a file before they know its version. An unknown time proves nothing.
+func MuchLater(t, than time.Time) bool {
+	return !than.IsZero() && t.Sub(than) >= SparedAge
+}
+
 // An Outcome says what follows the commits that a [Probe] has found.
 type Outcome int
 

@@ -82,6 +82,7 @@ func (g *generation) applyOne(c *deltalog.Commit) {
 		return
 	}
 	removalOps.ReportFiles(g.log, c)
+	g.movedAt = time.Now()
 	if len(v.overflow) > 0 || !g.makeRoom(weightOf(c)) {
 		g.recent.skip(c)
 		return
@@ -103,7 +104,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 		return err
 	}
 	defer g.catchingUp.Release()
-	if verified() && version-g.recent.version() <= maxBehind {
+	if verified() && g.mayReadByName(version) {
 		return g.readUpTo(ctx, version, maxBehind, nil)
 	}
 	if g.stale {
@@ -115,6 +116,15 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 	}
 	g.gaps.Store(max(gaps, g.gaps.Load()))
 	return nil
+}
+
+// mayReadByName reports whether the commits up to a version need no listing. They do after the generation has stood
+// still for long, because a clean-up may have freed their names.
+func (g *generation) mayReadByName(version int64) bool {
+	g.applying.Lock()
+	defer g.applying.Unlock()
+	behind := version - g.recent.version()
+	return behind <= 0 || behind <= maxBehind && logtail.Recent(g.movedAt, time.Now())
 }
 
 // bridge moves the generation over many commits, or over a time in which the log may have been replaced. It returns
@@ -134,7 +144,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	g.applying.Lock()
 	clear(g.early) // the log may no longer have them
 	g.applying.Unlock()
-	return g.readUpTo(ctx, head.Version+int64(len(commits)), ReadAhead(commits), nil)
+	return g.readUpTo(AsListed(ctx, commits), head.Version+int64(len(commits)), ReadAhead(commits), nil)
 }
 
 // PrefersCheckpoint reports whether starting over with the newest checkpoint costs less than reading some commits after
@@ -166,11 +176,17 @@ func PrefersCheckpoint(ctx context.Context, log *deltalog.Log, rows, version, co
 
 // readListed is readUpTo for the commits after the checkpoint of a new generation. A disk cache may have them.
 func (g *generation) readListed(ctx context.Context, commits []deltalog.CommitFile, layouts []*colstats.Layout) error {
+	return g.readUpTo(AsListed(ctx, commits), g.base+int64(len(commits)), ReadAhead(commits), layouts)
+}
+
+// AsListed is [caching.Listed] for commits. Without it, a read may get a file that was written after a clean-up deleted
+// the listed one.
+func AsListed(ctx context.Context, commits []deltalog.CommitFile) context.Context {
 	entries := make([]logstore.Entry, len(commits))
 	for i, c := range commits {
 		entries[i] = c.Entry
 	}
-	return g.readUpTo(caching.Listed(ctx, entries...), g.base+int64(len(commits)), ReadAhead(commits), layouts)
+	return caching.Listed(ctx, entries...)
 }
 
 // readUpTo reads the missing commits up to a version, and applies them. It decodes the columns of some layouts on the

@@ -52,7 +52,8 @@ type generation struct {
 	stale      bool         // a bridge has failed, so later callers need not try; protected by catchingUp
 	gaps       atomic.Int64 // Index.gaps when the generation was last known to agree with the log
 
-	applying   sync.Mutex                   // protects the two maps, which are by version
+	applying   sync.Mutex                   // protects movedAt, and the two maps, which are by version
+	movedAt    time.Time                    // when the generation was created, or last got a commit
 	early      map[int64]*deltalog.Commit   // commits that have arrived before an earlier one
 	untold     map[int64]ledger.Fingerprint // commits that were read from the log before the owner told of them
 	earlyBytes atomic.Int64
@@ -80,6 +81,7 @@ func (x *Index) newGeneration(parts *deltalog.Parts, detach func() bool) *genera
 		early:  map[int64]*deltalog.Commit{},
 		untold: map[int64]ledger.Fingerprint{},
 	}
+	g.movedAt = time.Now()
 	g.refs.Store(1)
 	g.inBackground = func(work func(context.Context)) { x.inBackground(g, work) }
 	g.overflow = newPasses(x.life, g.readOverflow)
