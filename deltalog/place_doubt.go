@@ -25,7 +25,7 @@ import (
 //
 // The first test costs no request, and the second is made only for late commits.
 
-// late returns the versions from first on whose commits may have been written behind a checkpoint, in order.
+// late returns the versions from first on whose commits may have been written behind a checkpoint.
 func (ls *listing) late(first int64) (versions []int64) {
 	if len(ls.checkpoints) == 0 || ls.checkpoints[0].version < first {
 		return nil
@@ -45,7 +45,6 @@ func (ls *listing) late(first int64) (versions []int64) {
 		}
 		oldestCommit = earlier(oldestCommit, written)
 	}
-	slices.Reverse(versions)
 	return versions
 }
 
@@ -57,12 +56,12 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// cutOff returns the set of those versions whose commits are gone or cut off. The versions must be ascending.
+// cutOff returns the set of those versions whose commits are gone or cut off.
 func (l *Log) cutOff(ctx context.Context, versions ...int64) (map[int64]bool, error) {
 	if len(versions) == 0 || l.arbitrated { // a catalog accepts no version twice
 		return nil, nil
 	}
-	ls, err := l.listBetween(ctx, 0, versions[len(versions)-1])
+	ls, err := l.list(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +82,20 @@ func (l *Log) cutOff(ctx context.Context, versions ...int64) (map[int64]bool, er
 	return cut, nil
 }
 
-// hasCheckpointOf reports whether a checkpoint was made of a commit. One that is much older has outlasted another
-// commit of that version.
+// hasCheckpointOf reports whether a commit has a checkpoint that shows that no clean-up has passed it.
 func (ls *listing) hasCheckpointOf(c CommitFile) bool {
-	return slices.ContainsFunc(checkpointsBetween(ls.checkpoints, c.Version, c.Version), func(set checkpointSet) bool {
-		return !logtail.MuchLater(c.Entry.ModTime, set.time)
+	own := checkpointsBetween(ls.checkpoints, c.Version, c.Version)
+	return slices.ContainsFunc(own, func(set checkpointSet) bool {
+		outlasted := logtail.MuchLater(c.Entry.ModTime, set.time) // it was made of another commit
+		return !outlasted && !ls.isLate(set)
+	})
+}
+
+// isLate reports whether a checkpoint was written long after one of a later version. A frozen writer may deliver a
+// checkpoint together with its next commit.
+func (ls *listing) isLate(set checkpointSet) bool {
+	return slices.ContainsFunc(ls.checkpoints, func(other checkpointSet) bool {
+		return other.version > set.version && logtail.MuchLater(set.time, other.time)
 	})
 }
 

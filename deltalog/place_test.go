@@ -86,7 +86,8 @@ func TestAfter(t *testing.T) {
 			"[4 5]", ""},
 		{"the same after a clean-up", map[string]int{"2": 2, "2c": 2, "3": 3, "4": 9, "5": 5, "5c": 5}, "[4 5]", ""},
 		{"the same without a later checkpoint", map[string]int{"3": 3, "3c": 3, "4": 9, "5": 5}, "[4 5]", ""},
-		{"a copy in reverse order", map[string]int{"3": 9, "3c": 9, "4": 7, "5": 5, "5c": 3}, "[4 5]", ""},
+		{"a copy in reverse order", map[string]int{"0": 9, "1": 8, "2": 7, "3": 6, "4": 5, "5": 4, "5c": 3},
+			"[4 5]", ""},
 		{"a clean-up that has stopped", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, "[4 5]", ""},
 		{"the same without times", map[string]int{"3": 3, "4": 4, "5": noTime, "5c": noTime}, "[4 5]", ""},
 		{"a write into its only gap", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
@@ -94,7 +95,8 @@ func TestAfter(t *testing.T) {
 		{"the same with a newer checkpoint", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 10}, "", "[4]"},
 		{"the same before another gap", map[string]int{"3": 3, "4": 9, "5": 5, "7": 7, "7c": 7}, "", "[4 6]"},
 		{"a write after a checkpoint that has stayed", map[string]int{"3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
-		{"two writes there", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
+		{"a write with the checkpoint before it", map[string]int{"3": 3, "3c": 9, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
+		{"two writes at a checkpoint", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"another table", map[string]int{"0": 0, "1": 1}, "", "[3]"},
 	} {
 		files, err := logOf(t, tt.files).After(t.Context(), 3)
@@ -111,6 +113,22 @@ func TestAfter(t *testing.T) {
 		}
 		if got := fmt.Sprint(versions); got != tt.want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+func TestOnlyLateFilesCostAnotherListing(t *testing.T) {
+	for name, tt := range map[string]struct {
+		files    map[string]int
+		listings int64
+	}{
+		"in order":                 {map[string]int{"3": 3, "3c": 3, "4": 4, "5": 5, "5c": 9, "6": 6}, 1},
+		"late after a checkpoint":  {map[string]int{"3": 3, "3c": 3, "4": 4, "4c": 4, "5": 9, "6": 6}, 1},
+		"late before a checkpoint": {map[string]int{"3": 3, "3c": 3, "4": 9, "5": 9, "6": 6, "6c": 6}, 2},
+	} {
+		store := storetest.Faulty(logOf(t, tt.files).Store(), func(storetest.Call) storetest.Fault { return nil })
+		if _, err := Open(store, Options{}).After(t.Context(), 3); err != nil || store.Calls() != tt.listings {
+			t.Errorf("%s: %d requests, %v", name, store.Calls(), err)
 		}
 	}
 }
