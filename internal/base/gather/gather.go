@@ -78,16 +78,23 @@ type Outcome[T any] struct {
 	Answer func()
 }
 
-// Join adds a call to the queue. It returns false if the queue is closed.
-func (q *Queue[T]) Join(call T) bool {
+// Join adds calls to the queue, so that Admit sees them together. It returns false if the queue is closed.
+func (q *Queue[T]) Join(calls ...T) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
 		return false
 	}
-	if q.divert(call) {
-		return true
+	for _, call := range calls {
+		if !q.divert(call) {
+			q.add(call)
+		}
 	}
+	return true
+}
+
+// add puts a call at the end of the queue. The caller holds mu.
+func (q *Queue[T]) add(call T) {
 	if len(q.waiting)+len(q.members)+len(q.leftOut) == 0 {
 		q.since = q.clock().Now()
 	}
@@ -98,7 +105,6 @@ func (q *Queue[T]) Join(call T) bool {
 		go q.serve()
 	}
 	q.signal()
-	return true
 }
 
 // Leave removes a call from the queue. It returns false if the call's group has begun to commit.

@@ -47,19 +47,29 @@ func (l *Line) Begin(ctx context.Context, b *retry.Budget) retry.Turn {
 
 // Yield waits for the claims of others that the last poll has found, and reports whether there were any.
 func (l *Line) Yield(ctx context.Context, b *retry.Budget) bool {
-	l.mu.Lock()
-	var last string
-	for _, s := range l.others {
-		// The commit waits for claims on the log. It has its files by then, and follows the log meanwhile.
-		if !s.expired && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix) {
-			last = s.Name
-		}
-	}
-	l.mu.Unlock()
+	last := l.lastOfOthers(ctx, 0)
 	if last != "" {
 		l.await(ctx, last+"\x00", b, func() {})
 	}
 	return last != ""
+}
+
+// IsClaimed reports whether Yield would wait for a claim that the writer has known for at least some time.
+func (l *Line) IsClaimed(ctx context.Context, age time.Duration) bool {
+	return l.lastOfOthers(ctx, age) != ""
+}
+
+func (l *Line) lastOfOthers(ctx context.Context, age time.Duration) (name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.others {
+		// The commit waits for claims on the log. It has its files by then, and follows the log meanwhile.
+		holds := !s.expired && claimIn(ctx, l) == nil && !strings.HasPrefix(s.Name, logPrefix)
+		if holds && l.clock.Now().Sub(s.first).Abs() >= age {
+			name = s.Name
+		}
+	}
+	return name
 }
 
 // yieldToOwn waits for the first claim on rows of this process. While that claim is in line, so is the whole process:

@@ -131,14 +131,37 @@ func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
 	}
 	w.Saw(Signature{Writer: "b", Again: true}, noon)
 	w.Saw(Signature{Writer: "a", Again: true}, noon)
-	if took := w.HoldTurn(); took != time.Second {
-		t.Errorf("the last transaction took %v", took)
+	w.HoldTurn()
+	if limit := w.BuildLimit(); limit <= 2*time.Second || limit >= w.turnLeft(noon) {
+		t.Errorf("a build may take %v", limit)
 	}
-	if _, signs := w.Sign(&Attempts{}, 2, true, noon); signs {
-		t.Error("another version ends the turn")
+	if s, signs := w.Sign(&Attempts{}, 2, true, noon); !signs || s.Writer != "" || s.Holder != "a" {
+		t.Errorf("another version signs %t with %+v", signs, s)
 	}
 	if wait := w.turnLeft(noon); wait != turnTrips*minTrip+2*time.Second {
 		t.Errorf("waits %v for the turn of a replica that builds, too", wait)
+	}
+}
+
+func TestATurnMayHaveManyVersions(t *testing.T) {
+	w := newWriter()
+	w.Saw(Signature{Writer: "b", Again: true}, noon)
+	w.Saw(Signature{Writer: "a", Again: true}, noon)
+	later := noon.Add(time.Second)
+	w.Saw(Signature{Holder: "b", Files: map[string]bool{"first": true}}, later)
+	if wait := w.turnLeft(later); wait != turnTrips*minTrip {
+		t.Errorf("waits %v for the rest of the turn", wait)
+	}
+	w.Saw(Signature{Writer: "b", Again: true, Files: map[string]bool{"last": true}}, later)
+	w.Saw(Signature{Writer: "c", Again: true, Files: map[string]bool{"other": true}}, later)
+	if wait := w.turnLeft(later); wait != 0 {
+		t.Errorf("waits %v after the turn", wait)
+	}
+	for writer, want := range map[string]bool{"b": false, "c": true} {
+		changes := func(files map[string]bool) bool { return files["first"] }
+		if w.Overlaps(writer, changes, later) != want {
+			t.Errorf("%s changes the first version of b's turn: want a clash: %t", writer, want)
+		}
 	}
 }
 

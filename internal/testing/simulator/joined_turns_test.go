@@ -34,8 +34,9 @@ type joinedService struct {
 	offers   atomic.Int64
 	running  sync.WaitGroup
 
-	entries []*entry
-	waits   sync.Map // of a time.Duration for each answered entry
+	commonKeys []int // the joiner gets them with each call
+	entries    []*entry
+	waits      sync.Map // of a time.Duration for each answered entry
 }
 
 // newJoinedService starts three replicas, whose transactions take some time to write their files.
@@ -61,9 +62,11 @@ func countOffers(offers *atomic.Int64) func(bucket.Op, string, int64) {
 func (s *joinedService) start(replica int, e *entry) *entry {
 	e.number = len(s.entries)
 	s.entries = append(s.entries, e)
+	joiner := s.replicas[replica]
+	keys := slices.Concat(e.keys, s.commonKeys)
 	s.running.Go(func() {
 		began := time.Now()
-		e.send(s.t.Context(), s.replicas[replica])
+		_, e.err = joiner.Commit(s.t.Context(), keys, e)
 		s.waits.Store(e, time.Since(began))
 	})
 	return e
@@ -128,8 +131,8 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 	}{
 		{trouble: bad, bound: 2500 * time.Millisecond},
 		{trouble: bad, popular: true, bound: 2500 * time.Millisecond},
-		{trouble: "slow", bound: 4500 * time.Millisecond},
-		{trouble: "slow", popular: true, bound: 4500 * time.Millisecond},
+		{trouble: "slow", bound: 2500 * time.Millisecond},
+		{trouble: "slow", popular: true, bound: 2500 * time.Millisecond},
 	} {
 		t.Run(fmt.Sprintf("%s/popular=%t", tt.trouble, tt.popular), func(t *testing.T) {
 			boundMedian(t, tt.bound, func(t *testing.T, seed uint64) time.Duration {
@@ -185,9 +188,9 @@ func delayCalls(j *conflict.Joiner[int, *entry], delay func(context.Context) err
 	}
 }
 
-// Each slow call makes its turn overdue. The limit of a Build must not grow with their number.
+// Each slow call makes its turn overdue. The length of a turn must not grow with their number.
 func TestSlowCallsDoNotAddUp(t *testing.T) {
-	boundMedian(t, 9*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	boundMedian(t, 3*time.Second, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, 20*time.Second) })
 		s.serve(settling, 0.5)
@@ -200,28 +203,90 @@ func TestSlowCallsDoNotAddUp(t *testing.T) {
 	})
 }
 
-// Such a call can only commit while all replicas wait for its claim. In two runs of three, they wait for one Build. If
-// the call didn't let the current turns pass first, they would always wait for two.
-func TestASlowCallWithThePopularKeyLetsTurnsPass(t *testing.T) {
-	const slow, maxSeeds = 10 * time.Second, 15
-	for seed := range uint64(maxSeeds) {
-		var longest time.Duration
-		synctest.Test(t, func(t *testing.T) {
-			s := newJoinedService(t, true, *seedFlag+seed, 2*joinedTrip)
-			delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
-			s.serve(settling, 0.5)
-			s.start(0, &entry{keys: []int{popularKey}, slow: true})
-			longest = s.longestWait(withFreeKeys(s.serve(4*slow, 0.5)))
-			s.verify(s.entries)
-		})
-		if longest < 2*slow {
-			return
-		}
-	}
-	t.Errorf("in all %d runs, calls with other keys have waited for two slow Builds", maxSeeds)
+// Such a call can only commit while all replicas wait for its claim. Other keys wait for about one run of its Build.
+func TestASlowCallWithThePopularKeyHoldsUpOthersOnce(t *testing.T) {
+	const slow = 10 * time.Second
+	boundMedian(t, slow+1500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
+		s.serve(settling, 0.5)
+		s.start(0, &entry{keys: []int{popularKey}, slow: true})
+		longest := s.longestWait(withFreeKeys(s.serve(4*slow, 0.5)))
+		s.verify(s.entries)
+		return longest
+	})
 }
 
-// The calls of that Build can't be given to another one. Later calls with other keys must go on.
+// A slow call that reads every row loses to calls of any key, so these must heed its claim, too.
+func TestASlowCallThatReadsAllGetsItsTurn(t *testing.T) {
+	const slow = 3 * time.Second
+	boundMedian(t, 8*slow, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		reader := &entry{keys: []int{-1}, slow: true}
+		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
+		s.changeTransactions(func(txn *conflict.Transaction, entries []*entry) {
+			txn.ReadWholeTable = slices.Contains(entries, reader)
+		})
+		s.serve(settling, 0.5)
+		s.start(0, reader)
+		s.replicas = s.replicas[1:] // its own process heeds no claim of a joiner
+		s.serve(12*slow, 0.5)
+		return s.longestWait([]*entry{reader})
+	})
+}
+
+// changeTransactions makes the Builds of all replicas call a function with their results.
+func (s *joinedService) changeTransactions(change func(*conflict.Transaction, []*entry)) {
+	for _, j := range s.replicas {
+		build := j.Build
+		j.Build = func(ctx context.Context, entries []*entry) (*conflict.Transaction, error) {
+			txn, err := build(ctx, entries)
+			if err == nil {
+				change(txn, entries)
+			}
+			return txn, err
+		}
+	}
+}
+
+// A turn then has a version for each key, and the other replicas must wait for all of them.
+func TestTransactionsWithOwnVersionsTakeTurns(t *testing.T) {
+	boundMedian(t, 4*time.Second, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
+		s.changeTransactions(func(txn *conflict.Transaction, _ []*entry) { txn.OwnVersion = true })
+		s.serve(2*settling, 0.5)
+		longest := s.longestWait(s.serve(2*settling, 0.5))
+		s.verify(s.entries)
+		return longest
+	})
+}
+
+// That is the manual's remedy for transactions of different keys that conflict.
+func TestACommonKeyMakesOneTransactionOfATurn(t *testing.T) {
+	boundMedian(t, 2*time.Second, func(t *testing.T, seed uint64) time.Duration {
+		s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
+		s.changeTransactions(func(txn *conflict.Transaction, _ []*entry) { txn.ReadWholeTable = true })
+		s.commonKeys = []int{-1}
+		s.serve(settling, 0.5)
+		longest := s.longestWait(s.serve(2*settling, 0.5))
+		s.verify(s.entries)
+		return longest
+	})
+}
+
+// Most calls connect the keys of two groups that wait for the turn. They must not miss it.
+func TestCallsWithSeveralKeysCatchTheNextTurn(t *testing.T) {
+	boundMedian(t, 2*time.Second, func(t *testing.T, seed uint64) time.Duration {
+		const keys, gap = 40, 10 * time.Millisecond
+		s := newJoinedService(t, true, seed, 2*joinedTrip)
+		for i := range int((settling + 3*time.Second) / gap) {
+			s.start(i%len(s.replicas), &entry{keys: s.random.Perm(keys)[:2]})
+			time.Sleep(gap)
+		}
+		return s.longestWait(s.entries[settling/gap:])
+	})
+}
+
 func TestABuildThatIgnoresItsContextHoldsUpNoLaterCall(t *testing.T) {
 	boundMedian(t, 3*time.Second, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
@@ -392,7 +457,7 @@ func TestLossesToNoReplicaJoinNoUnrelatedCalls(t *testing.T) {
 	}
 }
 
-// Any call may lose or be slow, so groups are united, scattered and united again in all orders.
+// Any call may lose or be slow, so groups take seats, miss turns and make claims in all orders.
 func TestJoinedCallsSurviveLossesAndSlowBuilds(t *testing.T) {
 	delays := []int{10, 50, 50, 200, 1500, 2800}
 	for i := range uint64(max(*runsFlag, allcases.Share(20, 100))) {
@@ -436,7 +501,7 @@ func TestJoinedCallsSurviveLossesAndSlowBuilds(t *testing.T) {
 	}
 }
 
-// The committers close at random times: while calls find their turns, wait for them, are built, or are scattered.
+// The committers close at random times: while calls find their turns, wait for them, are built, or are late.
 func TestClosingBusyJoiners(t *testing.T) {
 	for i := range uint64(max(*runsFlag, allcases.Share(4, 24))) {
 		synctest.Test(t, func(t *testing.T) {
@@ -456,7 +521,9 @@ func TestClosingBusyJoiners(t *testing.T) {
 					}
 				})
 			}
+			delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, 2*time.Second) })
 			for i := range 9 {
+				s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
 				s.serve(time.Second, 0.5)
 				s.start(i%len(s.replicas), &entry{keys: []int{s.newKey()}, bad: errBadOrder})
 			}
