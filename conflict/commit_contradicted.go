@@ -21,14 +21,6 @@ func init() {
 	})
 }
 
-// basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.
-func (t *Transaction) basis() ledger.Basis {
-	if t.head == nil {
-		return ledger.Basis{}
-	}
-	return ledger.BasisOf(t.head)
-}
-
 // noteWriter tells the ledger of a new version, unless this committer has written it. info may be nil.
 func (c *Committer) noteWriter(txnID string, info *action.CommitInfo) {
 	if own := c.writing.Load(); own == nil || *own != txnID {

@@ -1,6 +1,10 @@
 package conflict
 
-import "maps"
+import (
+	"maps"
+
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
+)
 
 // A selection takes its paths from the log, so a commit needn't look them up. Those that a caller has put into
 // ReadFiles prove nothing.
@@ -36,4 +40,12 @@ func (t *Transaction) doubtsPath(path string) bool {
 	}
 	_, selected := t.selected[path]
 	return t.reused() || !selected && !t.confirmed[path]
+}
+
+// basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.
+func (t *Transaction) basis() ledger.Basis {
+	if t.head == nil {
+		return ledger.Basis{}
+	}
+	return ledger.BasisOf(t.head)
 }
