@@ -3,6 +3,7 @@ package deltaskip
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"sync"
 	"testing"
@@ -380,12 +381,14 @@ func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 		},
 		"resolving the late write": func(b *burial) func() { return func() { b.wantVersionGone(lateID) } },
 		"resolving another write":  func(b *burial) func() { return func() { b.wantVersionGone("other") } },
-		"walk": func(b *burial) func() {
+		"walk that follows the log": func(b *burial) func() {
+			next, stop := iter.Pull2(b.log().Walk(b.Context(), 1, 3, func(int) error { return nil }))
+			b.Cleanup(stop)
+			_, err, _ := next()
+			b.must(err)
 			return func() {
-				for step, err := range b.log().Walk(b.Context(), buriedVersion, 3, nil) {
-					if err == nil && conflict.Holds(step.Commit, lateID) {
-						b.Error("the walk has the late commit")
-					}
+				if step, err, _ := next(); err == nil && conflict.Holds(step.Commit, lateID) {
+					b.Error("the walk has the late commit")
 				}
 			}
 		},

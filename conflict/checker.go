@@ -503,7 +503,9 @@ func (l *listedCommits) dropOutdated(log *deltalog.Log) {
 // Commits are immutable and written in order, so if that commit is unchanged, so are all earlier ones. If the table was
 // recreated or its log cleaned up, that commit differs.
 func (c *Checker) since(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
-	return c.list(ctx, version, c.log.Since)
+	return c.list(ctx, version, func(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
+		return tailOps.TrustedSince(c.log, ctx, version)
+	})
 }
 
 // after is like since, but fails unless the log has that version or a later one. An empty listing alone doesn't prove
@@ -518,7 +520,7 @@ func (c *Checker) list(
 ) (files []deltalog.CommitFile, err error) {
 	c.listed.dropOutdated(c.log)
 	if newest, ok := c.listed.newest(version); ok {
-		now, err := c.log.Since(ctx, newest-1)
+		now, err := tailOps.TrustedSince(c.log, ctx, newest-1)
 		c.listed.dropOutdated(c.log)
 		if files, ok := c.listed.extend(version, now); ok && err == nil {
 			return files, nil

@@ -180,7 +180,7 @@ package conflict
 //  10. A version is written only if the log is known to have ended before it within the last minute, and to have the
 //     version right before it (commit_tail_end.go). A commit that may nevertheless lie in the log's past is
 //     acknowledged only after the log has been listed again (commit_buried.go). All other commits are read by name
-//     within that minute, or as a listing has shown them. Listings leave out buried commits: see [deltalog.Log.Since].
+//     within that minute, or as a listing has shown them. Listings leave out buried commits: see [deltalog.Log.After].
 //  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store
 //     rejects the next version, if the log was last polled more than a minute ago, and always in a local directory, it
 //     first checks that the log still has the commit of the version that it continues from.

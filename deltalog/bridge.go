@@ -38,6 +38,7 @@ func init() {
 	})
 	bridge.Register(bridge.Tails[Log, Head, CommitFile, Parts]{
 		Following:      (*Log).following,
+		TrustedSince:   (*Log).trustedSince,
 		PartsAfterHead: (*Log).partsAfterHead,
 		WithBatches:    (*Log).withBatches,
 		ListsBatches:   func(h *Head) bool { return !h.partial },

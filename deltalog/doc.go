@@ -59,4 +59,4 @@ package deltalog
 //     unknown.
 //  8. A snapshot, a walk and a history never mix the commits of two tables that had the same folder.
 //  9. The time that History shows for a version leads back to that version.
-//  10. No version is continued with a commit that was written after a clean-up freed its name (place_doubt.go).
+//  10. No writer continues a version with a commit that was written after a clean-up freed its name (place_doubt.go).

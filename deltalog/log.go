@@ -90,17 +90,34 @@ type CommitFile struct {
 }
 
 // Since lists the commits after a version, in order. If a commit is missing between them, or right after the given
-// version, the error is a [GapError]. A commit also counts as missing if it may have been written after a clean-up
-// freed its name. Such a commit isn't part of the table, and the one that it replaced is gone.
+// version, the error is a [GapError]. Writers should use [Log.After].
 func (l *Log) Since(ctx context.Context, version int64) ([]CommitFile, error) {
-	return withoutGaps(func() ([]CommitFile, error) { return l.since(ctx, version) })
+	return withoutGaps(func() ([]CommitFile, error) {
+		ls, err := l.listNew(ctx, version+1)
+		if err != nil {
+			return nil, err
+		}
+		return ls.after(version)
+	})
+}
+
+// trustedSince is like [Log.Since], but a commit in doubt counts as missing: see place_doubt.go.
+func (l *Log) trustedSince(ctx context.Context, version int64) ([]CommitFile, error) {
+	return withoutGaps(func() ([]CommitFile, error) {
+		ls, err := l.listNew(ctx, version+1)
+		if err != nil {
+			return nil, err
+		}
+		return l.trustedAfter(ctx, ls, version)
+	})
 }
 
 // After is like [Log.Since], for a transaction that read the given version, maybe long ago. If the log no longer has
-// that version or a later one, the error is a [GapError].
+// that version or a later one, the error is a [GapError]. A commit also counts as missing if it may have been written
+// after a clean-up freed its name. Such a commit isn't part of the table, and the one that it replaced is gone.
 func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
-		return l.Since(ctx, version)
+		return l.trustedSince(ctx, version)
 	}
 	_, commits, err := l.atAndAfter(ctx, version)
 	return commits, err
@@ -120,17 +137,16 @@ func (l *Log) atAndAfter(ctx context.Context, version int64) (own logstore.Entry
 		if at := between(ls.commits, version, version); len(at) > 0 {
 			own = at[0].Entry
 		}
-		return l.trustedAfter(ctx, ls, version)
+		commits, err := l.trustedAfter(ctx, ls, version)
+		if n := ls.strays(version, commits); n > 0 {
+			return nil, &GapError{
+				Version: version + int64(len(commits)), Missing: []Range{{version + 1, version + int64(n)}},
+				CleanedUp: true,
+			}
+		}
+		return commits, err
 	})
 	return own, later, err
-}
-
-func (l *Log) since(ctx context.Context, version int64) ([]CommitFile, error) {
-	ls, err := l.listNew(ctx, version+1)
-	if err != nil {
-		return nil, err
-	}
-	return l.trustedAfter(ctx, ls, version)
 }
 
 // after returns the commits after a version. The listing must include all of them.

@@ -2,10 +2,12 @@ package deltalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -16,14 +18,17 @@ import (
 //	the table   0  1  2  3  4      with a checkpoint of version 3
 //	the log        1  x  3  4      the clean-up has deleted 0 and 2, and x was written afterwards
 //
-// So a commit counts as missing if both of these hold (invariant 10):
+// So a commit is in doubt if all of these hold:
 //
-//   - It is late: its file is newer than a file of a later version, or than the listing said. That alone proves
-//     nothing, because copying a table or setting the store's clock has the same effect.
-//   - It is cut off: the commits before it don't lead back to version 0 or to a checkpoint. Clean-ups delete these
+//  1. It is late: its file is newer than a file of a later version.
+//  2. It is cut off: the commits before it don't lead back to version 0 or to a checkpoint. Clean-ups delete these
 //     first.
+//  3. Nothing shows that the log was copied. A copy gives the files new times, in any order.
 //
-// The first test costs no request, and the second is made only for late commits.
+// The first test costs no request, and the others are made only for late commits.
+//
+// Some copies still look like this. So a commit in doubt counts as missing only for writers, which can start over with
+// the newest version, and for readers that were under way when it was written (invariant 10). Other readers get it.
 
 // late returns the versions from first on whose commits may have been written behind a checkpoint.
 func (ls *listing) late(first int64) (versions []int64) {
@@ -56,57 +61,31 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// cutOff returns the set of those versions whose commits are gone or cut off.
-func (l *Log) cutOff(ctx context.Context, versions ...int64) (map[int64]bool, error) {
-	if len(versions) == 0 || l.arbitrated { // a catalog accepts no version twice
-		return nil, nil
+// strays returns how many of the first commits after a version were written later than the commits that follow them.
+// It returns 0 unless the version's own commit is gone and a checkpoint covers them. A clean-up has then come this far,
+// so the test doesn't depend on the writers' timestamps.
+func (ls *listing) strays(version int64, commits []CommitFile) int {
+	if len(between(ls.commits, version, version)) == 1 {
+		return 0
 	}
-	ls, err := l.list(ctx, 0)
-	if err != nil {
-		return nil, err
-	}
-	cut := map[int64]bool{}
-	for _, version := range versions {
-		cut[version] = true
-	}
-	anchored := int64(-1) // the last version so far that leads back to version 0 or to a checkpoint
-	for _, c := range ls.commits {
-		follows := c.Version == anchored+1
-		if follows {
-			delete(cut, c.Version)
-		}
-		if follows || ls.hasCheckpointOf(c) {
-			anchored = c.Version
+	for n := len(commits) - 1; n > 0; n-- {
+		covered := len(ls.checkpoints) > 0 && ls.checkpoints[0].version >= commits[n-1].Version
+		if covered && commits[n-1].Entry.ModTime.After(commits[n].Entry.ModTime) {
+			return n
 		}
 	}
-	return cut, nil
+	return 0
 }
 
-// hasCheckpointOf reports whether a commit has a checkpoint that shows that no clean-up has passed it.
-func (ls *listing) hasCheckpointOf(c CommitFile) bool {
-	own := checkpointsBetween(ls.checkpoints, c.Version, c.Version)
-	return slices.ContainsFunc(own, func(set checkpointSet) bool {
-		outlasted := logtail.MuchLater(c.Entry.ModTime, set.time) // it was made of another commit
-		return !outlasted && !ls.isLate(set)
-	})
-}
-
-// isLate reports whether a checkpoint was written long after one of a later version. A frozen writer may deliver a
-// checkpoint together with its next commit.
-func (ls *listing) isLate(set checkpointSet) bool {
-	return slices.ContainsFunc(ls.checkpoints, func(other checkpointSet) bool {
-		return other.version > set.version && logtail.MuchLater(set.time, other.time)
-	})
-}
-
-// trustedAfter is like [listing.after], but a commit that may not be part of the table counts as missing.
+// trustedAfter is like [listing.after], but a commit in doubt counts as missing.
 func (l *Log) trustedAfter(ctx context.Context, ls *listing, version int64) ([]CommitFile, error) {
-	doubted, err := l.cutOff(ctx, ls.late(version+1)...)
+	late := ls.late(version + 1)
+	if len(late) == 0 || l.arbitrated { // a catalog accepts no version twice
+		return ls.after(version)
+	}
+	doubted, err := l.inDoubt(ctx, late)
 	if err != nil {
 		return nil, err
-	}
-	if len(doubted) == 0 {
-		return ls.after(version)
 	}
 	trusted := *ls
 	trusted.commits = slices.DeleteFunc(slices.Clone(ls.commits), func(c CommitFile) bool { return doubted[c.Version] })
@@ -116,12 +95,98 @@ func (l *Log) trustedAfter(ctx context.Context, ls *listing, version int64) ([]C
 // checkStillListed returns an error that matches [logstore.ErrNotFound] if a clean-up may have deleted a listed commit,
 // and another file was read in its place.
 func (l *Log) checkStillListed(ctx context.Context, version int64, listed, read logstore.Entry) error {
-	if !logtail.MuchLater(read.ModTime, listed.ModTime) {
+	if !logtail.MuchLater(read.ModTime, listed.ModTime) || ledger.SameEntry(listed, read) || l.arbitrated {
 		return nil
 	}
-	doubted, err := l.cutOff(ctx, version)
+	doubted, err := l.inDoubt(ctx, []int64{version})
 	if doubted[version] {
 		return fmt.Errorf("deltalog: %s was cleaned up and written again: %w", listed.Name, logstore.ErrNotFound)
 	}
 	return err
+}
+
+// inDoubt returns the set of those late versions whose commits are in doubt, or gone by now.
+func (l *Log) inDoubt(ctx context.Context, late []int64) (map[int64]bool, error) {
+	ls, err := l.list(ctx, 0)
+	if err != nil || len(ls.checkpoints) == 0 {
+		return nil, err
+	}
+	doubted := map[int64]bool{}
+	for _, version := range late {
+		if version <= ls.checkpoints[0].version { // no clean-up frees a later name
+			doubted[version] = true
+		}
+	}
+	witnesses := ls.witnesses()
+	var cutOff []CommitFile
+	var witness *CommitFile // of the last commit in cutOff
+	anchored := int64(-1)   // the last version so far that leads back to version 0 or to a checkpoint
+	for i, c := range ls.commits {
+		switch {
+		case c.Version == anchored+1 || ls.hasCheckpointOf(c, witnesses[i]):
+			anchored = c.Version
+			delete(doubted, c.Version)
+		case doubted[c.Version]:
+			cutOff = append(cutOff, c)
+			witness = witnesses[i]
+		}
+	}
+	if witness == nil {
+		return doubted, nil
+	}
+	age, err := l.ageWhenCopied(ctx, *witness)
+	for _, c := range cutOff {
+		// A copy takes little time compared with the age of a commit. A late write lags by the log's retention, which
+		// is more than a slow writer or a wrong clock adds to that age.
+		if c.Entry.ModTime.Sub(witness.Entry.ModTime).Abs() < age {
+			delete(doubted, c.Version)
+		}
+	}
+	return doubted, err
+}
+
+// witnesses returns, for each commit, the later commit with the oldest file, or nil. Whatever was written late, that
+// file was there before.
+func (ls *listing) witnesses() []*CommitFile {
+	witnesses := make([]*CommitFile, len(ls.commits))
+	var oldest *CommitFile
+	for i, c := range slices.Backward(ls.commits) {
+		witnesses[i] = oldest
+		if !c.Entry.ModTime.IsZero() && (oldest == nil || c.Entry.ModTime.Before(oldest.Entry.ModTime)) {
+			oldest = &ls.commits[i]
+		}
+	}
+	return witnesses
+}
+
+// hasCheckpointOf reports whether a commit has a checkpoint that shows that no clean-up has passed it. It shows nothing
+// if only one of the two is late. A frozen writer may deliver either, whereas a copy delays both.
+func (ls *listing) hasCheckpointOf(c CommitFile, witness *CommitFile) bool {
+	return slices.ContainsFunc(checkpointsBetween(ls.checkpoints, c.Version, c.Version), func(set checkpointSet) bool {
+		since := set.time
+		if witness != nil {
+			since = witness.Entry.ModTime
+		}
+		return logtail.MuchLater(c.Entry.ModTime, since) == logtail.MuchLater(set.time, since)
+	})
+}
+
+// ageWhenCopied returns how much newer a commit's file is than the timestamp in it. It returns 0 if that is no sign
+// of a copy.
+func (l *Log) ageWhenCopied(ctx context.Context, c CommitFile) (time.Duration, error) {
+	if logtail.MuchLater(c.Entry.ModTime, time.Now()) { // the store's clock is ahead, so all files look like copies
+		return 0, nil
+	}
+	info, err := l.info(ctx, c)
+	if errors.Is(err, ErrCorrupt) { // callers that need the commit will report it
+		return 0, nil
+	}
+	if info == nil || info.Timestamp() == nil {
+		return 0, err
+	}
+	made := time.UnixMilli(*info.Timestamp())
+	if !logtail.MuchLater(c.Entry.ModTime, made) {
+		return 0, nil
+	}
+	return c.Entry.ModTime.Sub(made), nil
 }

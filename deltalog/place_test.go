@@ -97,6 +97,9 @@ func TestAfter(t *testing.T) {
 		{"a write after a checkpoint that has stayed", map[string]int{"3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"a write with the checkpoint before it", map[string]int{"3": 3, "3c": 9, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"two writes at a checkpoint", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
+		{"a copy of a cleaned log in reverse order", map[string]int{"3": 9, "3c": 8, "4": 7, "5": 5, "5c": 4},
+			"[4 5]", ""},
+		{"a copy of its oldest files", map[string]int{"2": 9, "2c": 9, "3": 9, "4": 9, "5": 5, "5c": 5}, "[4 5]", ""},
 		{"another table", map[string]int{"0": 0, "1": 1}, "", "[3]"},
 	} {
 		files, err := logOf(t, tt.files).After(t.Context(), 3)
@@ -113,6 +116,48 @@ func TestAfter(t *testing.T) {
 		}
 		if got := fmt.Sprint(versions); got != tt.want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+// stamp puts a timestamp into a commit of [logOf], and keeps the time of its file.
+func stamp(t *testing.T, log *Log, version int64, at time.Time) {
+	t.Helper()
+	store := log.Store().(*storetest.Mem)
+	name := CommitName(version)
+	_, entry, err := store.Get(t.Context(), name, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Appendf(nil, `{"commitInfo":{"timestamp":%d}}`, at.UnixMilli())
+	if err := store.Put(t.Context(), name, text); err != nil {
+		t.Fatal(err)
+	}
+	store.SetModTime(name, entry.ModTime)
+}
+
+func TestATimestampTellsACopyFromALateWrite(t *testing.T) {
+	const future = 100_000_000 // minutes
+	for _, tt := range []struct {
+		name    string
+		files   map[string]int
+		stamped time.Duration // the timestamp in version 5, since 1970
+		trusted bool
+	}{
+		{"a copy", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 0, true},
+		{"an original", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 120 * time.Minute, false},
+		{"a slow writer", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 110 * time.Minute, false},
+		{"a writer's clock is ahead", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 99 * time.Hour, false},
+		{"the store's clock is ahead", map[string]int{"3": future, "4": future + 9, "5": future, "5c": future},
+			0, false},
+		{"the version that was read is gone", map[string]int{"4": 160, "5": 120, "5c": 130}, 0, false},
+	} {
+		log := logOf(t, tt.files)
+		stamp(t, log, 5, time.UnixMilli(0).Add(tt.stamped))
+		_, err := log.After(t.Context(), 3)
+		_, refused := errors.AsType[*GapError](err)
+		if refused == tt.trusted || err != nil && !refused {
+			t.Errorf("%s: %v", tt.name, err)
 		}
 	}
 }
@@ -153,5 +198,34 @@ func TestWhenASnapshotWasTheNewest(t *testing.T) {
 			t.Errorf("version %d: %s", v, at)
 		}
 		s.Close()
+	}
+}
+
+func TestACommitGetsANewTimeAfterTheListing(t *testing.T) {
+	for name, tt := range map[string]struct {
+		files map[string]int
+		tag   string // of the file that was read
+		want  error
+	}{
+		"behind a checkpoint":      {map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "other", logstore.ErrNotFound},
+		"with the listed contents": {map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "listed", nil},
+		"after all checkpoints":    {map[string]int{"3c": 3, "4": 9}, "other", nil},
+	} {
+		listed := logstore.Entry{ModTime: time.UnixMilli(0), ETag: "listed"}
+		read := logstore.Entry{ModTime: listed.ModTime.Add(time.Hour), ETag: tt.tag}
+		if err := logOf(t, tt.files).checkStillListed(t.Context(), 4, listed, read); !errors.Is(err, tt.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestALateCommitCostsOnlyLaterVersionsTheirShortcut(t *testing.T) {
+	ls, err := logOf(t, map[string]int{"2": 2, "3": 3, "4": 9, "5": 5, "5c": 5}).list(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ls.checksums = ls.commits[:1]
+	if before, after := ls.shortcut(3), ls.shortcut(4); before == nil || after != nil {
+		t.Errorf("before it: %v, with it: %v", before, after)
 	}
 }

@@ -186,7 +186,8 @@ func (ls *listing) shortcut(version int64) *shortcut {
 	if gaps(s.commits, s.checksum.Version+1, version) != nil || len(own) == 1 && outlived(s.checksum, own[0]) {
 		return nil
 	}
-	if len(ls.late(s.checksum.Version+1)) > 0 { // the checkpoint after such a commit doesn't depend on it
+	late := ls.late(s.checksum.Version + 1)
+	if len(late) > 0 && slices.Min(late) <= version { // the checkpoint after such a commit doesn't depend on it
 		return nil
 	}
 	if len(own) == 1 {

@@ -66,6 +66,7 @@ func (l *Log) WalkTable(
 			if err != nil || wait == nil {
 				return
 			}
+			w.following = true
 		}
 	}
 }
@@ -80,9 +81,10 @@ type walk struct {
 	times timeline
 	known *Head // the newest version that was read, as far as [Log.CheckNotReplaced] needs it; nil if there is none
 
-	next     int64
-	started  bool  // the version before next was listed or read
-	fileTime int64 // of that version
+	next      int64
+	started   bool  // the version before next was listed or read
+	fileTime  int64 // of that version
+	following bool  // the walk has reached the end of the log before
 }
 
 // list returns the commits from the next version on.
@@ -105,10 +107,10 @@ func (w *walk) list(ctx context.Context) ([]CommitFile, error) {
 	if n := len(before); n > 0 && !w.started && before[n-1].Version == read {
 		w.started, w.fileTime = true, ls.times(before)[n-1]
 	}
-	if !w.started { // the caller has asked for the oldest files, and continues no version with them
-		return ls.after(read)
+	if w.following {
+		return w.log.trustedAfter(ctx, ls, read)
 	}
-	return w.log.trustedAfter(ctx, ls, read)
+	return ls.after(read) // the log may be a copy, whose history has to stay readable
 }
 
 // checkListing returns an error if a listing is that of another table.

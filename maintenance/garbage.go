@@ -384,7 +384,7 @@ func (g *garbage) catchUp(ctx context.Context) error {
 	if err := g.log.CheckNotReplaced(ctx, g.head); err != nil {
 		return err
 	}
-	newer, err := g.log.Since(ctx, g.head.Version)
+	newer, err := tailOps.TrustedSince(g.log, ctx, g.head.Version)
 	if err != nil {
 		return err
 	}

@@ -116,9 +116,10 @@ type Logs[Log, Entry, State, Options any] struct {
 	WithOptions func(*Log, Options) *Log
 }
 
-// Tails has functions of package deltalog, by which the index of files follows a log.
+// Tails has functions of package deltalog, by which writers and the index of files follow a log.
 type Tails[Log, Head, CommitFile, Parts any] struct {
 	Following      func(*Log, context.Context, *Head) (commits []CommitFile, continued bool, err error)
+	TrustedSince   func(l *Log, ctx context.Context, version int64) ([]CommitFile, error)
 	PartsAfterHead func(*Log, context.Context, *Head) (*Parts, error)
 	WithBatches    func(*Log, context.Context, *Head) (*Head, error)
 	ListsBatches   func(*Head) bool // of all applications, even if the log has yet to confirm them
