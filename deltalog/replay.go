@@ -105,7 +105,7 @@ type infoAt struct {
 	commit    int32
 	trust     colstats.Trust
 	operation string
-	engine    string
+	exact     bool // see ledger.MatchesExactly
 }
 
 type keyAt struct {
@@ -125,7 +125,7 @@ func (l *Log) replay(
 		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
 	})
 	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits, l.cached()) }
-	reporter := fileReporter{ledger: l.state.Ledger, commits: commits, engines: map[int32]string{}}
+	reporter := fileReporter{ledger: l.state.Ledger, commits: commits, exact: map[int32]bool{}}
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
 			other(a)
@@ -202,8 +202,8 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 		case colstats.CommitInfoLine:
 			if info, err := parse[*action.CommitInfo](text); err == nil {
 				operation := info.Operation()
-				engine := info.EngineInfo()
-				f.infos = append(f.infos, infoAt{at.commit, colstats.TrustOf(engine, operation), operation, engine})
+				trust := colstats.TrustOf(info.EngineInfo(), operation)
+				f.infos = append(f.infos, infoAt{at.commit, trust, operation, ledger.MatchesExactly(info)})
 			}
 			if int(at.commit) < len(commits)-1 {
 				continue // only the commitInfo of the newest commit is part of a snapshot

@@ -82,10 +82,7 @@ func (s *Snapshot) removers(ctx context.Context) (map[string]int64, error) {
 // reportFiles tells the ledger of the file actions of a commit by which a view moves on.
 func (l *Log) reportFiles(c *Commit) {
 	files := ledger.FileActions{Version: c.Version}
-	if len(c.Removes) > 0 && c.Info != nil {
-		files.Engine = c.Info.EngineInfo()
-	}
-	if files.MayStray() {
+	if len(c.Removes) > 0 && !ledger.MatchesExactly(c.Info) {
 		for _, r := range c.Removes {
 			files.Removed = append(files.Removed, filehash.DataFile([]byte(r.Path)))
 		}
@@ -105,7 +102,7 @@ func (l *Log) reportFiles(c *Commit) {
 type fileReporter struct {
 	ledger  *ledger.Ledger
 	commits []CommitFile
-	engines map[int32]string // of the commits that have yet to be reported; commitInfo may be the last line
+	exact   map[int32]bool // of the commits that have yet to be reported; commitInfo may be the last line
 	current int32
 	files   ledger.FileActions
 }
@@ -113,7 +110,7 @@ type fileReporter struct {
 // see takes the next chunk of the replay.
 func (r *fileReporter) see(f chunkContent) {
 	for _, i := range f.infos {
-		r.engines[i.commit] = i.engine
+		r.exact[i.commit] = i.exact
 	}
 	for _, k := range f.keys {
 		if k.at.commit != r.current {
@@ -134,9 +131,9 @@ func (r *fileReporter) flush() {
 		return
 	}
 	r.files.Version = r.commits[r.current].Version
-	r.files.Engine = r.engines[r.current]
+	r.files.Exact = r.exact[r.current]
 	r.ledger.SeeFiles(&r.files)
-	delete(r.engines, r.current)
+	delete(r.exact, r.current)
 	r.files.Added = r.files.Added[:0]
 	r.files.Removed = r.files.Removed[:0]
 }

@@ -58,8 +58,8 @@ func (f strayed) write(version int64, actions ...action.Action) {
 	f.check(f.store.PutIfAbsent(f.Context(), deltalog.CommitName(version), text))
 }
 
-// move commits a copy of the file in its place, as a writer that doesn't name itself.
-func (f strayed) move(form func(*action.Remove), dataChange bool) {
+// move commits a copy of the file in its place, with more actions. Without a commitInfo, its writer is unknown.
+func (f strayed) move(form func(*action.Remove), dataChange bool, more ...action.Action) {
 	data, _, err := f.store.Get(f.Context(), f.file.Path, math.MaxInt32)
 	f.check(err)
 	moved := *f.file
@@ -68,7 +68,13 @@ func (f strayed) move(form func(*action.Remove), dataChange bool) {
 	f.check(f.store.Put(f.Context(), moved.Path, data))
 	remove := f.file.Removal(new(int64(1)), dataChange)
 	form(remove)
-	f.write(strayVersion, remove, &moved)
+	f.write(strayVersion, append([]action.Action{remove, &moved}, more...)...)
+}
+
+func (f strayed) info(fields string) action.Action {
+	info, err := action.Parse([]byte(`{"commitInfo":{` + fields + `}}`))
+	f.check(err)
+	return info
 }
 
 // checkpoint writes the checkpoint of the move, with or without the old file.
@@ -295,4 +301,55 @@ func TestOverwriteAfterAStrayRemove(t *testing.T) {
 	rows := table.Scan(t.Context(), deltaskip.Query{Version: new(int64(beforeStray))})
 	f.check(errorOf(table.Overwrite(t.Context(), deltaskip.OverwriteOptions{}, rows)))
 	f.checkEachRowOnce()
+}
+
+func TestNoDoubtIfTheWriterKeepsTheFile(t *testing.T) {
+	for writer, keeps := range map[string]bool{
+		`"engineInfo":"delta-rs:py-1.8.0"`:     true,
+		`"clientVersion":"delta-rs.py-1.0.0"`:  true,
+		`"clientVersion":"delta-rs.py-0.25.5"`: false,
+		`"engineInfo":"another"`:               false,
+	} {
+		for _, route := range []string{"repair", "delete", "compact"} {
+			t.Run(writer+"/"+route, func(t *testing.T) {
+				for _, isWarm := range []bool{false, true} {
+					f := newStrayed(t)
+					table := f.open()
+					f.check(errorOf(table.Delete(t.Context(), "id = 10")))
+					f.move(strayForms["another spelling"], true, f.info(writer))
+					if !isWarm {
+						table = f.open()
+					}
+					f.check(table.Refresh(t.Context()))
+					err := routes[route](f, table)
+					if keeps && err != nil || !keeps && !errors.Is(err, ledger.ErrStrayRemove) {
+						t.Errorf("with a warm table %t: %v", isWarm, err)
+					}
+				}
+			})
+		}
+	}
+}
+
+// Some writers log the add before the remove, and some write no commitInfo.
+func TestNewVectorOfAnUnknownWriterLeavesNoDoubt(t *testing.T) {
+	for route, run := range routes {
+		for _, addFirst := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/addFirst=%t", route, addFirst), func(t *testing.T) {
+				f := newStrayed(t)
+				table := f.open()
+				unmarked := *f.file
+				unmarked.DeletionVector = nil
+				f.write(strayVersion, f.file.Removal(new(int64(1)), true), &unmarked)
+				actions := []action.Action{unmarked.Removal(new(int64(1)), true), f.file}
+				if addFirst {
+					slices.Reverse(actions)
+				}
+				f.write(strayVersion+1, actions...)
+				f.check(table.Refresh(t.Context()))
+				f.check(run(f, table))
+				f.checkEachRowOnce()
+			})
+		}
+	}
 }

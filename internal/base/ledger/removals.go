@@ -1,11 +1,14 @@
 package ledger
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/sentinel"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -35,12 +38,21 @@ func StrayRemoveError(version int64) error {
 // FileActions are the data files that a commit names, as results of filehash.DataFile.
 type FileActions struct {
 	Version        int64
-	Engine         string // the engineInfo of the commit
+	Exact          bool // see [MatchesExactly]
 	Added, Removed []uint64
 }
 
-// MayStray reports whether the commit's writer may write a stray remove, and then drop the file.
-func (c *FileActions) MayStray() bool { return !operation.FollowsSpark(c.Engine) }
+// MatchesExactly reports whether a commit's writer is known to keep a file in its checkpoints after a stray remove. Its
+// removes then leave no doubt. delta-rs respells paths in removes, but since 1.0 it keeps the file. info may be nil.
+func MatchesExactly(info *action.CommitInfo) bool {
+	if info == nil {
+		return false
+	}
+	engine := info.EngineInfo()
+	client := info.Get("clientVersion")
+	isDeltaRS := strings.HasPrefix(engine, "delta-rs:") || bytes.HasPrefix(client, []byte(`"delta-rs.`))
+	return operation.FollowsSpark(engine) || isDeltaRS && !Respells(info)
+}
 
 // A removal is what the commits that were seen have last done to a data file.
 type removal struct {
@@ -60,7 +72,7 @@ func (l *Ledger) HasRemovals() bool { return l.hasRemovals.Load() }
 // SeeFiles records the file actions of a commit. Each view reports its commits in order, so an add is seen after the
 // remove that it undoes. SeeFiles retains nothing.
 func (l *Ledger) SeeFiles(c *FileActions) {
-	removes := len(c.Removed) > 0 && c.MayStray()
+	removes := len(c.Removed) > 0 && !c.Exact
 	if !removes && !l.HasRemovals() {
 		return
 	}

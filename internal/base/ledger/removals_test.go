@@ -22,7 +22,7 @@ func TestRemoverIsTheLastActionOfAFile(t *testing.T) {
 		{"removed again", []FileActions{remove(2), add(3), remove(4)}, []int64{4}},
 		{"a second view is behind", []FileActions{remove(2), add(3), remove(2)}, nil},
 		{"a new vector", []FileActions{{Version: 2, Removed: []uint64{file}, Added: []uint64{file}}}, nil},
-		{"a known writer", []FileActions{{Version: 2, Removed: []uint64{file}, Engine: "deltaskip"}}, nil},
+		{"a known writer", []FileActions{{Version: 2, Removed: []uint64{file}, Exact: true}}, nil},
 	}
 	for _, tt := range tests {
 		l := New(false)
