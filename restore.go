@@ -200,7 +200,7 @@ func checkKeptFiles(ctx context.Context, now *deltalog.Snapshot, removed []strin
 			return err
 		}
 		if version, stray := removers[action.CanonicalPath(a.Path)]; stray {
-			return fmt.Errorf("%s: %w", a.Path, ledger.StrayRemoveError(version))
+			return fmt.Errorf("%s: %w", a.Path, &ledger.StrayRemoveError{Version: version})
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package conflict
 import (
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
@@ -28,11 +27,11 @@ func (c *Committer) checkStrayRemoves(ctx context.Context, t *candidate) error {
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking up the removed files of version %d: %w", version, err)
 	}
-	for _, file := range slices.Sorted(maps.Keys(suspects)) {
-		s := suspects[file]
+	var doubted []suspect
+	for file, s := range suspects {
 		switch {
 		case stray[file]:
-			return s.refusal()
+			doubted = append(doubted, s)
 		case live[file]:
 			for _, view := range views {
 				view.Settle(hashOfDataFile(s.path), version)
@@ -44,7 +43,7 @@ func (c *Committer) checkStrayRemoves(ctx context.Context, t *candidate) error {
 			return contradictedError(t.txn)
 		}
 	}
-	return nil
+	return strayRefusal(doubted)
 }
 
 // lookUpSuspects returns the suspects that a version has, and those among them that no checkpoint has confirmed.

@@ -3,8 +3,8 @@ package conflict
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
@@ -59,18 +59,27 @@ func (t *candidate) expects(file dataFile) bool {
 	return !t.read.adds.get(file).DataChange && t.read.removes.len() == 0
 }
 
-func (s suspect) refusal() error {
-	return fmt.Errorf("conflict: not committed: %s: %w", s.path, ledger.StrayRemoveError(s.remover))
+// strayRefusal returns the error for the suspects that are in doubt, or nil if there are none.
+func strayRefusal(doubted []suspect) error {
+	if len(doubted) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(doubted, func(a, b suspect) int { return strings.Compare(a.path, b.path) })
+	reason := &ledger.StrayRemoveError{Version: first.remover}
+	for _, s := range doubted {
+		reason.Paths = append(reason.Paths, s.path)
+	}
+	return fmt.Errorf("conflict: not committed: %s: %w", first.path, reason)
 }
 
 // checkStrayRemoves can't look up the suspects. It relies on the checkpoint that the transaction's view knows.
 func (caller) checkStrayRemoves(_ context.Context, t *candidate) error {
 	view := t.txn.basis()
-	suspects := t.suspects(view)
-	for _, file := range slices.Sorted(maps.Keys(suspects)) {
-		if s := suspects[file]; t.expects(file) && view.Checkpoint.Version < s.remover {
-			return s.refusal()
+	var doubted []suspect
+	for file, s := range t.suspects(view) {
+		if t.expects(file) && view.Checkpoint.Version < s.remover {
+			doubted = append(doubted, s)
 		}
 	}
-	return nil
+	return strayRefusal(doubted)
 }

@@ -118,7 +118,7 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 	for _, add := range live {
 		// The committer would reject such a file, too, but with it the whole batch.
 		if version, stray := removers[action.CanonicalPath(add.Path)]; stray {
-			r.refuse(add.Path, ledger.StrayRemoveError(version))
+			r.refuse(add.Path, &ledger.StrayRemoveError{Version: version})
 			continue
 		}
 		file := r.batch.files[add.Path]

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/deltaskip/deltaskip"
@@ -352,4 +353,48 @@ func TestNewVectorOfAnUnknownWriterLeavesNoDoubt(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestCompactionLeavesOutADoubtedFile(t *testing.T) {
+	for _, filesInAGroup := range []int64{3, 100} {
+		t.Run(fmt.Sprint(filesInAGroup), func(t *testing.T) {
+			f := newStrayed(t)
+			f.move(strayForms["no vector"], false)
+			table := f.open()
+			for id := int64(30); id < 90; id += rowsPerFile {
+				f.check(errorOf(deltaskip.AppendRows(t.Context(), table, rowsFrom(id))))
+			}
+			want := f.ids(table, "id >= 30")
+			result, err := table.Compact(t.Context(), deltaskip.CompactOptions{
+				TargetBytes: filesInAGroup*f.file.Size + f.file.Size/2,
+			})
+			if !errors.Is(err, ledger.ErrStrayRemove) || result.FilesRemoved < 6 {
+				t.Errorf("%+v, %v", result, err)
+			}
+			f.checkpoint(false)
+			if got := f.ids(f.open(), "id >= 30"); !slices.Equal(got, want) {
+				t.Errorf("the new ids are %v, want %v", got, want)
+			}
+			f.check(errorOf(f.open().Delete(t.Context(), "id >= 30")))
+			f.checkEachRowOnce()
+		})
+	}
+}
+
+func TestCallsBesideADoubtedOneSucceed(t *testing.T) {
+	f := newStrayed(t)
+	f.move(strayForms["no vector"], false)
+	table := f.open()
+	var calls sync.WaitGroup
+	for _, id := range []int64{15, 21, 22, 23, 24, 25, 26} {
+		calls.Go(func() {
+			_, err := deltaskip.UpsertRows(t.Context(), table, []row{{ID: id}}, "id")
+			if id == 15 && !errors.Is(err, ledger.ErrStrayRemove) || id != 15 && err != nil {
+				t.Errorf("id %d: %v", id, err)
+			}
+		})
+	}
+	calls.Wait()
+	f.checkpoint(false)
+	f.checkEachRowOnce()
 }

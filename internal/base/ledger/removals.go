@@ -26,14 +26,23 @@ import (
 // its file before that checkpoint.
 const removalsKept = 24 * time.Hour
 
-// ErrStrayRemove matches the errors of [StrayRemoveError].
+// ErrStrayRemove matches each [StrayRemoveError].
 var ErrStrayRemove = sentinel.New("try again after the next checkpoint", logstore.ErrNotWritten)
 
-// StrayRemoveError says why a file can't be changed after the stray remove in a version.
-func StrayRemoveError(version int64) error {
-	return fmt.Errorf("version %d removes the file with another deletion vector or spelling, as Trino's OPTIMIZE "+
-		"does, so only a checkpoint shows whether the table still has it: %w", version, ErrStrayRemove)
+// A StrayRemoveError says why a file can't be changed.
+type StrayRemoveError struct {
+	Version int64    // of the stray remove
+	Paths   []string // all doubted files of a refused transaction, so that its caller can leave them out; may be nil
 }
+
+func (e *StrayRemoveError) Error() string {
+	return fmt.Sprintf("version %d removes the file with another deletion vector or spelling, as Trino's OPTIMIZE "+
+		"does, so only a checkpoint shows whether the table still has it: %v. If that version's writer writes none, "+
+		"run `deltaskip checkpoint TABLE`, which keeps the file, and check the table for doubled rows",
+		e.Version, ErrStrayRemove)
+}
+
+func (e *StrayRemoveError) Unwrap() error { return ErrStrayRemove }
 
 // FileActions are the data files that a commit names, as results of filehash.DataFile.
 type FileActions struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
@@ -33,6 +34,15 @@ func (c *compactor) commit(ctx context.Context, groups []*group) error {
 		committed, err := c.call.Commit(ctx, c.transaction(at, groups))
 		if err == nil {
 			c.count(committed, c.written(committed.Written, groups))
+		}
+		if doubt, ok := errors.AsType[*ledger.StrayRemoveError](err); ok {
+			left := c.excludeDoubted(groups, doubt.Paths, err)
+			if len(left) == 0 {
+				return nil
+			}
+			repeat = len(left) < len(groups)
+			groups = left
+			return err
 		}
 		lost, ok := errors.AsType[*conflict.Conflict](err)
 		if !ok {

@@ -11,11 +11,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
 
-// exclusions has what compaction leaves alone after a failure: archived or damaged files, partitions that can't be
-// written, and sorts that need a temporary folder. Each plan would otherwise choose them again, and fail. The zero
-// value has none. It is safe for concurrent use.
+// exclusions has what compaction leaves alone after a failure: archived, damaged or doubted files, partitions that
+// can't be written, and sorts that need a temporary folder. Each plan would otherwise choose them again, and fail. The
+// zero value has none. It is safe for concurrent use.
 type exclusions struct {
 	mu       sync.Mutex
 	all      map[subject]exclusion
@@ -163,6 +164,27 @@ func (c *compactor) exclude(ctx context.Context, g *group, err error) bool {
 		return true
 	}
 	return false
+}
+
+// excludeDoubted excludes the files that a stray remove has left in doubt, and gives up their groups. It returns the
+// other groups.
+func (c *compactor) excludeDoubted(groups []*group, paths []string, err error) (left []*group) {
+	doubted := map[string]bool{}
+	for _, path := range paths {
+		doubted[path] = true
+	}
+	for _, g := range groups {
+		for _, f := range g.sources {
+			if doubted[f.Path] {
+				c.excluded.add(subject{partition: g.partition, path: fileindex.PathHash(f.Path)}, 0, err)
+				g.failed = true
+			}
+		}
+		if !g.failed {
+			left = append(left, g)
+		}
+	}
+	return left
 }
 
 func (c *compactor) excludeRefused(g *group, err error) {
