@@ -166,10 +166,8 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err := size.Err(); err != nil {
 		return nil, err
 	}
-	if !r.o.DryRun {
-		if err := checkKeptFiles(ctx, now, removed); err != nil {
-			return nil, err
-		}
+	if err := checkKeptFiles(ctx, now, removed); err != nil {
+		return nil, err
 	}
 	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
 	r.result.RowsBefore = replaced.Rows

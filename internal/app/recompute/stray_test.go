@@ -141,6 +141,13 @@ var routes = map[string]func(strayed, *deltaskip.Table) error{
 		result, err := f.try(f.Context(), Options{})
 		return errors.Join(err, result.Refused[f.file.Path])
 	},
+	"dry run of a repair": func(f strayed, _ *deltaskip.Table) error {
+		result, err := f.try(f.Context(), Options{DryRun: true})
+		return errors.Join(err, result.Refused[f.file.Path])
+	},
+	"dry run of a restore": func(f strayed, t *deltaskip.Table) error {
+		return errorOf(t.Restore(f.Context(), deltaskip.RestoreOptions{Version: new(int64(beforeStray)), DryRun: true}))
+	},
 	"delete": func(f strayed, t *deltaskip.Table) error { return errorOf(t.Delete(f.Context(), "id = 15")) },
 	"update": func(f strayed, t *deltaskip.Table) error {
 		type change struct {
