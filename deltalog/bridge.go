@@ -25,6 +25,7 @@ func init() {
 		WithCorrection: (*Snapshot).withCorrection,
 	})
 	bridge.Register(bridge.Removals[Log, Snapshot, Commit]{
+		CheckKept:   (*Snapshot).checkKept,
 		ReportFiles: (*Log).reportFiles,
 		Removers:    (*Snapshot).removers,
 	})

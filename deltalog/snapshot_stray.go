@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var errStrayRemove = errors.New("only the checkpoint shows whether the table still has that file")
@@ -63,20 +65,68 @@ func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 // package ledger. The keys are canonical paths, and the values are versions. Most of the files are gone. If the
 // snapshot has one, the next checkpoint may lack it.
 func (s *Snapshot) removers(ctx context.Context) (map[string]int64, error) {
-	known := s.log.state.Ledger
 	found := map[string]int64{}
-	for _, version := range known.Removers(s.segment.checkpoint.version+1, s.Version) {
+	for _, version := range s.log.state.Ledger.Removers(s.segment.checkpoint.version+1, s.Version) {
 		c, err := s.log.Commit(ctx, version) // the ledger may remember a table that this one has replaced
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range c.Removes {
-			if _, last := known.Basis().Remover(filehash.DataFile([]byte(r.Path)), s.Version); last {
+			if s.isLastAction(r) {
 				found[action.CanonicalPath(r.Path)] = version
 			}
 		}
 	}
 	return found, nil
+}
+
+// checkKept returns an error if a checkpoint of the snapshot would keep a file that Trino is about to drop. Trino
+// writes a checkpoint right after an OPTIMIZE. Readers would prefer a later one, which has the file's rows twice.
+//
+// It makes no request unless an unknown writer has just removed files of a table with deletion vectors.
+func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
+	if !slices.Contains(s.Protocol.ReaderFeatures, "deletionVectors") {
+		return nil
+	}
+	optimized := map[string]int64{}
+	for _, version := range s.log.state.Ledger.Removers(s.segment.checkpoint.version+1, s.Version) {
+		file := between(s.segment.commits, version, version)
+		if len(file) == 0 || now.Sub(file[0].Entry.ModTime).Abs() > ledger.WatchedFor { // the clocks may differ
+			continue
+		}
+		c, err := s.log.Commit(ctx, version)
+		if err != nil {
+			return err
+		}
+		if c.Info == nil || c.Info.Operation() != "OPTIMIZE" {
+			continue
+		}
+		for _, r := range c.Removes {
+			if r.DeletionVector == nil && s.isLastAction(r) {
+				optimized[r.Path] = version
+			}
+		}
+	}
+	if len(optimized) == 0 {
+		return nil
+	}
+	for a, err := range s.briefAdds(ctx) {
+		if err != nil {
+			return err
+		}
+		if version, stray := optimized[a.Path]; stray {
+			return fmt.Errorf("version %d removes %s without naming its deletion vector, as Trino's OPTIMIZE does. "+
+				"Its writer has %.0f minutes to drop the file in a checkpoint, because one with the file would "+
+				"double its rows: %w", version, a.Path, ledger.WatchedFor.Minutes(), logstore.ErrNotWritten)
+		}
+	}
+	return nil
+}
+
+// isLastAction reports whether no commit has added the data file of a remove again.
+func (s *Snapshot) isLastAction(r *action.Remove) bool {
+	_, found := s.log.state.Ledger.Basis().Remover(filehash.DataFile([]byte(r.Path)), s.Version)
+	return found
 }
 
 // reportFiles tells the ledger of the file actions of a commit by which a view moves on.

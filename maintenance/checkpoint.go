@@ -72,6 +72,9 @@ type Written struct {
 // If _last_checkpoint names a checkpoint that is missing or incomplete, Checkpoint replaces that file, even if the
 // version has a checkpoint.
 //
+// Trino's OPTIMIZE can leave a file in the table that only Trino's own checkpoint drops. Until that checkpoint
+// exists, Checkpoint fails with [logstore.ErrNotWritten], for at most five minutes after the commit.
+//
 // In a catalog-managed table, Checkpoint first publishes the commits that the catalog has accepted.
 //
 // Checkpoint reuses what hasn't changed since the previous checkpoint, and holds a few compressed row groups at a time.
@@ -124,6 +127,9 @@ func attemptCheckpoint(
 	done := &Written{Version: s.Version, Existed: s.HasCheckpoint()}
 	if done.Existed {
 		return done, mendHint(ctx, log, &done.Findings)
+	}
+	if err := removalOps.CheckKept(s, ctx, clock(o.Now)); err != nil {
+		return nil, errtext.Errorf("maintenance: no checkpoint: %w", err)
 	}
 	damaged := logOps.State(log).Damaged.Swap(false)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
@@ -16,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // A repair is one of many ways to reuse a file after a stray remove. They share one rule, so they share these tests.
@@ -404,4 +406,58 @@ func TestCallsBesideADoubtedOneSucceed(t *testing.T) {
 	calls.Wait()
 	f.checkpoint(false)
 	f.checkEachRowOnce()
+}
+
+func TestOwnCheckpointWaitsForThatOfAnOptimize(t *testing.T) {
+	optimized := func(t *testing.T, form func(*action.Remove)) strayed {
+		f := newStrayed(t)
+		f.move(form, false, f.info(`"operation":"OPTIMIZE"`))
+		f.write(strayVersion+1, f.info(`"operation":"WRITE"`))
+		return f
+	}
+	write := func(f strayed, later time.Duration) error {
+		o := maintenance.CheckpointOptions{Now: f.snapshot().Head().Entry.ModTime.Add(later)}
+		return errorOf(maintenance.Checkpoint(f.Context(), f.log(), o))
+	}
+	t.Run("it comes", func(t *testing.T) {
+		f := optimized(t, strayForms["no vector"])
+		if err := write(f, 0); !errors.Is(err, logstore.ErrNotWritten) {
+			t.Errorf("before the other checkpoint: %v", err)
+		}
+		f.checkpoint(false)
+		f.check(write(f, 0))
+		f.checkEachRowOnce()
+	})
+	t.Run("it never comes", func(t *testing.T) {
+		f := optimized(t, strayForms["no vector"])
+		f.check(write(f, ledger.WatchedFor+time.Minute))
+		f.check(routes["delete"](f, f.open()))
+	})
+	t.Run("the remove names the vector", func(t *testing.T) {
+		f := optimized(t, func(*action.Remove) {})
+		f.check(write(f, 0))
+		f.checkEachRowOnce()
+	})
+}
+
+// A table that is opened from a checksum file has read none of the commits before that file.
+func TestDoubtBehindAChecksumFile(t *testing.T) {
+	for route, run := range routes {
+		t.Run(route, func(t *testing.T) {
+			f := newStrayed(t)
+			f.move(strayForms["no vector"], false)
+			f.write(strayVersion+1, f.info(`"operation":"WRITE"`))
+			s := f.snapshot()
+			size, err := s.Size(t.Context())
+			f.check(err)
+			head := s.Head()
+			head.Size = &size
+			f.check(f.log().WriteChecksum(t.Context(), head))
+			if err := run(f, f.open()); !errors.Is(err, ledger.ErrStrayRemove) {
+				t.Error(err)
+			}
+			f.checkpoint(false)
+			f.checkEachRowOnce()
+		})
+	}
 }

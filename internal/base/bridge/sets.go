@@ -92,6 +92,7 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 // Removals has functions of package deltalog, by which no commit reuses a file that a remove has missed: see package
 // ledger.
 type Removals[Log, Snapshot, Commit any] struct {
+	CheckKept   func(s *Snapshot, ctx context.Context, now time.Time) error
 	ReportFiles func(*Log, *Commit)
 	Removers    func(*Snapshot, context.Context) (versionsByPath map[string]int64, err error)
 }
