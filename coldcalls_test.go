@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
 
-// The size of the table of TestColdCalls.
+// The size of the table of TestColdCalls, which bench/peers/README.md names.
 const (
 	coldFiles   = 10_000
 	coldCommits = 50 // after the checkpoint
