@@ -86,25 +86,21 @@ func (q *Queue[T]) Join(calls ...T) bool {
 		return false
 	}
 	for _, call := range calls {
-		if !q.divert(call) {
-			q.add(call)
+		if q.divert(call) {
+			continue
 		}
+		if len(q.waiting)+len(q.members)+len(q.leftOut) == 0 {
+			q.since = q.clock().Now()
+		}
+		q.waiting = append(q.waiting, call)
+		if q.idle == nil {
+			q.idle = make(chan struct{})
+			q.wake = make(chan struct{}, 1)
+			go q.serve()
+		}
+		q.signal()
 	}
 	return true
-}
-
-// add puts a call at the end of the queue. The caller holds mu.
-func (q *Queue[T]) add(call T) {
-	if len(q.waiting)+len(q.members)+len(q.leftOut) == 0 {
-		q.since = q.clock().Now()
-	}
-	q.waiting = append(q.waiting, call)
-	if q.idle == nil {
-		q.idle = make(chan struct{})
-		q.wake = make(chan struct{}, 1)
-		go q.serve()
-	}
-	q.signal()
 }
 
 // Leave removes a call from the queue. It returns false if the call's group has begun to commit.

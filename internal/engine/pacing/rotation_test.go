@@ -124,7 +124,8 @@ func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
 	w.SawClash(noon.Add(-minTrip))
 	w.SawClash(noon)
 	w.HoldTurn()
-	w.Built(time.Hour) // counts as a second
+	w.Built(time.Hour)
+	const build = time.Second // an outlier counts as that
 	w.ReleaseTurn(true)
 	if s, signs := w.Sign(&Attempts{}, 2, true, noon); !signs || !s.Again {
 		t.Errorf("with a backlog, a first version signs %t with %+v", signs, s)
@@ -132,13 +133,13 @@ func TestATransactionThatIsBuiltKeepsTheTurn(t *testing.T) {
 	w.Saw(Signature{Writer: "b", Again: true}, noon)
 	w.Saw(Signature{Writer: "a", Again: true}, noon)
 	w.HoldTurn()
-	if limit := w.BuildLimit(); limit <= 2*time.Second || limit >= w.turnLeft(noon) {
+	if limit := w.BuildLimit(); limit <= 2*build || limit >= w.turnLeft(noon) {
 		t.Errorf("a build may take %v", limit)
 	}
 	if s, signs := w.Sign(&Attempts{}, 2, true, noon); !signs || s.Writer != "" || s.Holder != "a" {
 		t.Errorf("another version signs %t with %+v", signs, s)
 	}
-	if wait := w.turnLeft(noon); wait != turnTrips*minTrip+2*time.Second {
+	if wait := w.turnLeft(noon); wait != turnTrips*minTrip+2*build {
 		t.Errorf("waits %v for the turn of a replica that builds, too", wait)
 	}
 }
@@ -149,6 +150,7 @@ func TestATurnMayHaveManyVersions(t *testing.T) {
 	w.Saw(Signature{Writer: "a", Again: true}, noon)
 	later := noon.Add(time.Second)
 	w.Saw(Signature{Holder: "b", Files: map[string]bool{"first": true}}, later)
+	w.Saw(Signature{Holder: "b"}, later.Add(minTrip)) // only the first version extends the turn
 	if wait := w.turnLeft(later); wait != turnTrips*minTrip {
 		t.Errorf("waits %v for the rest of the turn", wait)
 	}

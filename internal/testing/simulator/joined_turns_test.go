@@ -251,7 +251,7 @@ func (s *joinedService) changeTransactions(change func(*conflict.Transaction, []
 
 // A turn then has a version for each key, and the other replicas must wait for all of them.
 func TestTransactionsWithOwnVersionsTakeTurns(t *testing.T) {
-	boundMedian(t, 4*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	boundMedian(t, 2500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
 		s.changeTransactions(func(txn *conflict.Transaction, _ []*entry) { txn.OwnVersion = true })
 		s.serve(2*settling, 0.5)
@@ -259,6 +259,35 @@ func TestTransactionsWithOwnVersionsTakeTurns(t *testing.T) {
 		s.verify(s.entries)
 		return longest
 	})
+}
+
+// If many keys are contended, no key is known to be free. A Build outside of the turn would then often be lost.
+func TestOnlyKeysThatMayBeContendedWaitForASeat(t *testing.T) {
+	for _, spreading := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
+			for key := range 30 {
+				s.serve(time.Second, 0.5)
+				for i := 0; spreading && i < 3; i++ {
+					s.start(0, &entry{keys: []int{-1 - key}})
+				}
+			}
+			atOnce := 0
+			const probes = 10
+			for range probes {
+				probe := s.start(0, &entry{keys: []int{s.newKey()}})
+				synctest.Wait()
+				if s.isBuilt(probe) {
+					atOnce++
+				}
+				s.serve(100*time.Millisecond, 0.5)
+			}
+			if spreading && atOnce > 0 || !spreading && atOnce < probes {
+				t.Errorf("spreading: %t; %d of %d calls with free keys were built at once", spreading, atOnce, probes)
+			}
+			s.longestWait(s.entries)
+		})
+	}
 }
 
 // That is the manual's remedy for transactions of different keys that conflict.
