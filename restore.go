@@ -139,8 +139,13 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		return nil, err
 	}
 	defer now.Close()
+	removers, err := removalOps.Removers(now, ctx) // the files that differ are taken out, since the restore decides them
+	if err != nil {
+		return nil, err
+	}
 	size := r.t.state.NewCommitSize() // beyond its limit, files are only counted for the refusal
 	restore := func(a *Add) {
+		delete(removers, action.CanonicalPath(a.Path))
 		r.result.FilesRestored++
 		r.result.BytesRestored += a.Size
 		a.DataChange = true
@@ -151,6 +156,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	at := r.t.state.Now().UnixMilli()
 	var removed []string
 	remove := func(a *Add) {
+		delete(removers, action.CanonicalPath(a.Path))
 		r.result.FilesRemoved++
 		r.result.BytesRemoved += a.Size
 		removal := a.Removal(&at, true)
@@ -166,7 +172,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err := size.Err(); err != nil {
 		return nil, err
 	}
-	if err := checkKeptFiles(ctx, now, removed); err != nil {
+	if err := checkKeptFiles(ctx, now, removers); err != nil {
 		return nil, err
 	}
 	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
@@ -182,14 +188,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 
 // checkKeptFiles returns an error if a restore would keep a file that the next checkpoint may drop, after a stray
 // remove. The restore removes the files that have taken over its rows, so these rows would be lost.
-func checkKeptFiles(ctx context.Context, now *deltalog.Snapshot, removed []string) error {
-	removers, err := removalOps.Removers(now, ctx)
-	if err != nil {
-		return err
-	}
-	for _, path := range removed {
-		delete(removers, action.CanonicalPath(path))
-	}
+func checkKeptFiles(ctx context.Context, now *deltalog.Snapshot, removers map[string]int64) error {
 	if len(removers) == 0 {
 		return nil
 	}
