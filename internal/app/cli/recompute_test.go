@@ -53,6 +53,18 @@ func TestStatsNamesARemedyForMissingBounds(t *testing.T) {
 	}
 }
 
+func TestStatsAdvisesNoRepairForNaN(t *testing.T) {
+	s := newSandbox(t, map[string]string{"rows.csv": "y\n3.5\nNaN\n"})
+	s.run("append t rows.csv --create --schema 'y double'", exitDone)
+	if out := s.run("stats t", exitDone, "NaN"); strings.Contains(out, "--recompute") {
+		t.Errorf("a repair would change nothing:\n%s", out)
+	}
+	s.falsify(`"maxValues":{}`, `"maxValues":{"y":"NaN"}`)
+	s.run("stats t", exitDone, "--recompute")
+	s.run("stats t --recompute --yes", exitDone, "repaired the statistics of 1 file")
+	s.run("stats t --recompute --yes", exitDone, "No file needs new statistics")
+}
+
 func TestRecomputeRepairsAFalseStruct(t *testing.T) {
 	s := newVerifiedTable(t, "")
 	s.falsify(`"id":1009`, `"id":1005`)

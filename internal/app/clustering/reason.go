@@ -16,6 +16,9 @@ import (
 // maxScanned is the maximum number of adds that are read in full to find one without bounds.
 const maxScanned = 100_000
 
+// reasonOfNaN is the reason for a float column that has only a null count.
+const reasonOfNaN = "the statistics have a null count but no minimum and maximum, which is right for a file with NaN"
+
 // explain sets Reason for each column that lacks bounds in some files. The reason is the column's type or a table
 // property, or else a fault in the first of these files.
 func (m *measurer) explain(ctx context.Context) error {
@@ -49,7 +52,9 @@ func (m *measurer) explain(ctx context.Context) error {
 			return err
 		}
 		for _, c := range wanted[n] {
-			c.Reason = fmt.Sprintf("%s (as in %s)", m.whyUnbounded(c.Column, add), add.Path)
+			reason := m.whyUnbounded(c.Column, add)
+			c.Reason = fmt.Sprintf("%s (as in %s)", reason, add.Path)
+			c.LikeNaN = reason == reasonOfNaN
 		}
 		n++
 	}
@@ -97,7 +102,7 @@ func (m *measurer) whyUnbounded(c *schema.Column, add *action.Add) string {
 		return fmt.Sprintf("the statistics name it %s, but under column mapping its name in files is %s",
 			c, strings.Join(physical, "."))
 	case !bounds && in("nullCount", physical) && (c.Type.Kind == schema.Float || c.Type.Kind == schema.Double):
-		return "the statistics have a null count but no minimum and maximum, which is right for a file with NaN"
+		return reasonOfNaN
 	case !bounds && in("nullCount", physical):
 		return "the statistics have a null count but no minimum and maximum"
 	case !bounds:

@@ -206,7 +206,8 @@ func (a *app) stats(ctx context.Context, dir string, f statsFlags) error {
 	return a.Print(out, out.print)
 }
 
-// lacksBounds reports whether some file lacks usable bounds of a column that the table's properties ask for.
+// lacksBounds reports whether some file lacks usable bounds of a column that the table's properties ask for. A
+// column with a NaN rightly has none.
 func (t *table) lacksBounds(measured []clustering.Column) (bool, error) {
 	table, err := t.snapshot.Table()
 	if err != nil {
@@ -215,7 +216,7 @@ func (t *table) lacksBounds(measured []clustering.Column) (bool, error) {
 	asked := declared.StatisticsColumns(table, nil)
 	return slices.ContainsFunc(measured, func(c clustering.Column) bool {
 		usable, _ := c.Column.BoundsUsable()
-		return usable && c.Unbounded() > 0 && slices.Contains(asked, c.Column)
+		return usable && c.Unbounded() > 0 && !c.LikeNaN && slices.Contains(asked, c.Column)
 	}), nil
 }
 
