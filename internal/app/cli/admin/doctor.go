@@ -33,9 +33,9 @@ exit code 1.
 If the directory has a table, doctor reads up to 500 of its newest commits. It prints the files,
 bytes, requests and dollars after a month of that load, and the properties that would lower them.
 It also warns of commits that a slow job has written into the cleaned log, where nobody reads them,
-of a damaged or wrong checkpoint, and of files that delta-rs has converted with doubtful bounds.
-It reads no rows. To find false statistics, run deltaskip stats TABLE --verify. To repair them, run
-deltaskip stats TABLE --recompute.
+of a damaged or wrong checkpoint or _last_checkpoint, and of files that delta-rs has converted with
+doubtful bounds. It reads no rows. To find false statistics, run deltaskip stats TABLE --verify.
+To repair them, run deltaskip stats TABLE --recompute.
 
 Run it with the URL and credentials that your writers will use. The directory needs no table yet.
 doctor takes a minute at most, and uploads up to 18 MiB. It changes no file of the table, and

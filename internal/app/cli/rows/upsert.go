@@ -36,7 +36,8 @@ func (a *app) upsertCommand() *cobra.Command {
 		Short: "Replace the rows that have the same key, and add the others",
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
 others, in one commit. If another writer conflicts, it tries again. The rows of the input stay in
-memory, up to the limit MaxUpsertBytes. Allow four times their size in memory.`,
+memory, up to the limit MaxUpsertBytes. Allow four to five times their uncompressed size in memory,
+plus 400 bytes a row.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
