@@ -61,23 +61,37 @@ func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 	return nil
 }
 
-// removers returns the data files that commits after the checkpoint have removed, if these removes may be stray: see
-// package ledger. The keys are canonical paths, and the values are versions. Most of the files are gone. If the
-// snapshot has one, the next checkpoint may lack it.
-func (s *Snapshot) removers(ctx context.Context) (map[string]int64, error) {
-	found := map[string]int64{}
-	for _, version := range s.log.state.Ledger.Removers(s.segment.checkpoint.version+1, s.Version) {
+// visitLastRemoves calls visit with each remove after the checkpoint that may be stray: see package ledger. It skips a
+// remove if a commit has added the data file again. It reads only the commits of the wanted versions.
+func (s *Snapshot) visitLastRemoves(
+	ctx context.Context, wanted func(version int64) bool, visit func(*Commit, *action.Remove),
+) error {
+	known := s.log.state.Ledger
+	for _, version := range known.Removers(s.segment.checkpoint.version+1, s.Version) {
+		if !wanted(version) {
+			continue
+		}
 		c, err := s.log.Commit(ctx, version) // the ledger may remember a table that this one has replaced
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, r := range c.Removes {
-			if s.isLastAction(r) {
-				found[action.CanonicalPath(r.Path)] = version
+			if _, isLast := known.Basis().Remover(filehash.DataFile([]byte(r.Path)), s.Version); isLast {
+				visit(c, r)
 			}
 		}
 	}
-	return found, nil
+	return nil
+}
+
+// removers returns the data files of the removes that may be stray. The keys are canonical paths, and the values are
+// versions. Most of the files are gone. If the snapshot has one, the next checkpoint may lack it.
+func (s *Snapshot) removers(ctx context.Context) (map[string]int64, error) {
+	found := map[string]int64{}
+	err := s.visitLastRemoves(ctx, func(int64) bool { return true }, func(c *Commit, r *action.Remove) {
+		found[action.CanonicalPath(r.Path)] = c.Version
+	})
+	return found, err
 }
 
 // checkKept returns an error if a checkpoint of the snapshot would keep a file that Trino is about to drop. Trino
@@ -88,27 +102,18 @@ func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
 	if !slices.Contains(s.Protocol.ReaderFeatures, "deletionVectors") {
 		return nil
 	}
-	optimized := map[string]int64{}
-	for _, version := range s.log.state.Ledger.Removers(s.segment.checkpoint.version+1, s.Version) {
+	isRecent := func(version int64) bool {
 		file := between(s.segment.commits, version, version)
-		if len(file) == 0 || now.Sub(file[0].Entry.ModTime).Abs() > ledger.WatchedFor { // the clocks may differ
-			continue
-		}
-		c, err := s.log.Commit(ctx, version)
-		if err != nil {
-			return err
-		}
-		if c.Info == nil || c.Info.Operation() != "OPTIMIZE" {
-			continue
-		}
-		for _, r := range c.Removes {
-			if r.DeletionVector == nil && s.isLastAction(r) {
-				optimized[r.Path] = version
-			}
-		}
+		return len(file) == 1 && now.Sub(file[0].Entry.ModTime).Abs() <= ledger.WatchedFor // the clocks may differ
 	}
-	if len(optimized) == 0 {
-		return nil
+	optimized := map[string]int64{} // by exact spelling: Trino's checkpoint keeps a file whose remove has another one
+	err := s.visitLastRemoves(ctx, isRecent, func(c *Commit, r *action.Remove) {
+		if c.Info != nil && c.Info.Operation() == "OPTIMIZE" && r.DeletionVector == nil {
+			optimized[r.Path] = c.Version
+		}
+	})
+	if err != nil || len(optimized) == 0 {
+		return err
 	}
 	for a, err := range s.briefAdds(ctx) {
 		if err != nil {
@@ -121,12 +126,6 @@ func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
 		}
 	}
 	return nil
-}
-
-// isLastAction reports whether no commit has added the data file of a remove again.
-func (s *Snapshot) isLastAction(r *action.Remove) bool {
-	_, found := s.log.state.Ledger.Basis().Remover(filehash.DataFile([]byte(r.Path)), s.Version)
-	return found
 }
 
 // reportFiles tells the ledger of the file actions of a commit by which a view moves on.
