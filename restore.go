@@ -139,7 +139,8 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		return nil, err
 	}
 	defer now.Close()
-	removers, err := removalOps.Removers(now, ctx) // the files that differ are taken out, since the restore decides them
+	// A stray remove only matters for a file that the restore leaves alone. So restore and remove delete their entries.
+	removers, err := removalOps.Removers(now, ctx)
 	if err != nil {
 		return nil, err
 	}

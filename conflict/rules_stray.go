@@ -12,20 +12,28 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 )
 
-// A transaction must not reuse a file after a stray remove, until a checkpoint has decided whether the table has that
-// file: see package ledger. This file is about removes up to the read version. Those of winners are conflicts, because
-// checkRemovedFiles compares data files.
+// A stray remove names a file of the table, but with another deletion vector or another spelling of its path. The file
+// stays in the table, yet the next checkpoint may drop it: see package ledger. If a transaction adds that file again,
+// or copies its rows, the table can end up with these rows twice. So such a transaction is rejected until a checkpoint
+// shows whether the table has the file.
+//
+// This file handles removes up to the read version. A later remove is a conflict, because checkRemovedFiles compares
+// data files.
 
-// A suspect is a file that a transaction reuses, although its last action up to the read version was a remove.
+// A suspect is a file that a transaction reuses, although an earlier commit has removed it. Either that remove was
+// stray, or the file is gone from the table. Only a lookup in the table shows which.
 type suspect struct {
-	path    string
-	remover int64 // the version
+	path    string // as the transaction spells it
+	remover int64  // the version that has the remove
 }
 
 func hashOfDataFile(path string) uint64 { return filehash.DataFile([]byte(path)) }
 
-// suspects returns the suspects among the files whose rows the transaction may keep: those that it adds, and those that
-// it removes in favor of other files. It makes no request.
+// suspects returns the files that the transaction reuses, and whose last action up to the read version was a remove.
+// It only asks the ledger, so it makes no request.
+//
+// A transaction reuses each file that it adds. It also reuses each file that it removes, because its new files may have
+// copies of the rows. That doesn't apply to an overwrite, or to a transaction that adds nothing.
 func (t *candidate) suspects(view ledger.Basis) (found map[dataFile]suspect) {
 	if !view.HasRemovals() || t.read.adds.len() == 0 {
 		return nil
@@ -51,7 +59,8 @@ func (t *candidate) suspects(view ledger.Basis) (found map[dataFile]suspect) {
 	return found
 }
 
-// expects reports whether the transaction takes a file to be in its read version.
+// expects reports whether the transaction assumes that its read version has a suspect. It does if it has read or
+// removes the file, or if it only updates the file's add. Otherwise it may mean to bring back a removed file.
 func (t *candidate) expects(file dataFile) bool {
 	if t.read.removes.get(file) != nil || t.read.files[file] != nil {
 		return true
@@ -72,7 +81,8 @@ func strayRefusal(doubted []suspect) error {
 	return fmt.Errorf("conflict: not committed: %s: %w", first.path, reason)
 }
 
-// checkStrayRemoves can't look up the suspects. It relies on the checkpoint that the transaction's view knows.
+// checkStrayRemoves can't look up the suspects, because an Engine has no log. So it rejects each suspect that the
+// transaction expects, unless the transaction has read from a checkpoint that includes the remove.
 func (caller) checkStrayRemoves(_ context.Context, t *candidate) error {
 	view := t.txn.basis()
 	var doubted []suspect

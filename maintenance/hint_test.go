@@ -142,7 +142,8 @@ func TestMendingAHintSparesThatOfARival(t *testing.T) {
 			raced := false
 			rival := func(_ context.Context, do func() error) error {
 				raced = true
-				if _, err := maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{}); err != nil {
+				_, err := maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{})
+				if err != nil {
 					t.Error(err)
 				}
 				return do()

@@ -123,8 +123,8 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 		}
 		file := r.batch.files[add.Path]
 		stats := verify.ForAdd(file.stats, add)
-		// Skip a file whose text another repair has corrected. A text that was always right is logged again, because the
-		// fault is then in a checkpoint's struct.
+		// Skip a file whose text another repair has corrected. A text that was always right is logged again, because
+		// the fault is then in a checkpoint's struct.
 		wasRight := verify.ForAdd(file.read.Stats, add) == stats
 		if isSameFile(file.read, add) && (add.Stats != stats || wasRight) {
 			add.Stats = stats

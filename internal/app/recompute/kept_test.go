@@ -101,7 +101,9 @@ func TestColumnWithNaNHasNoBounds(t *testing.T) {
 				}
 				f.repair(0)
 				lower, upper, _ := strings.Cut(tt.logged, " ")
-				bounds := func(id, v string) string { return `{"id":` + id + `,"x":` + v + `,"nested":{"y":` + v + `}}` }
+				bounds := func(id, v string) string {
+					return `{"id":` + id + `,"x":` + v + `,"nested":{"y":` + v + `}}`
+				}
 				f.setStatistics(`{"numRecords":3,"minValues":` + bounds("0", lower) + `,"maxValues":` +
 					bounds("2", upper) + `,"nullCount":` + bounds("0", "0") + `}`)
 				if result := f.repair(1); result.FalseFiles > 0 {

@@ -48,7 +48,8 @@ func (r *rowIDs) check(ctx context.Context, add *action.Add, stats string) (refu
 	}
 	return fmt.Errorf("it has %d rows, and fewer row ids were reserved for it, so its ids can overlap with those of "+
 		"other rows. Only writing its rows again gives them new ids: stop all writers, and pass the same --where "+
-		"for its partition to both `deltaskip read` and `deltaskip overwrite`. See the manual of the command", rows), nil
+		"for its partition to both `deltaskip read` and `deltaskip overwrite`. "+
+		"See the manual of the command", rows), nil
 }
 
 // gapAt returns the number of ids from a file's first one up to that of another file, or the end of all ids.

@@ -17,7 +17,7 @@ import (
 //	logged                                        new statistics
 //	a column that the table doesn't index         computed from the rows, like those of any other column
 //	bounds of booleans                            computed from the rows
-//	bounds of binary values and collated strings  as logged, if they hold for the bytes: writers differ in their encoding
+//	bounds of binary values and collated strings  as logged, if they hold for the bytes: encodings differ by writer
 //	anything else, such as bounds of variants     left out, because the rows can't confirm it
 
 // A loggedColumn has the JSON of a column's values in the statistics of a file. Each is nil if it is missing.
