@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -251,17 +252,23 @@ func TestABatchIsSentAgainAfterAWriteBehindACheckpoint(t *testing.T) {
 			})
 		},
 	}
-	for name, arrange := range burialMoments {
-		moments[name] = arrange
-	}
-	for route, prepare := range batchSenders {
+	maps.Copy(moments, burialMoments)
+	forEachBurial(t, batchSenders, moments, (*burial).resend)
+}
+
+// forEachBurial tests each route at each moment. A route reads version 1, and returns a call. The moment then moves the
+// table on, and finish makes the call.
+func forEachBurial[Call any](
+	t *testing.T, routes map[string]func(*burial) Call, moments map[string]func(*burial), finish func(*burial, Call),
+) {
+	for route, prepare := range routes {
 		for moment, arrange := range moments {
 			t.Run(route+"/"+moment, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					b := newBurial(t)
-					send := prepare(b)
+					call := prepare(b)
 					arrange(b)
-					b.resend(send)
+					finish(b, call)
 				})
 			})
 		}
@@ -301,7 +308,6 @@ func (b *burial) wantRealFiles(paths []string) {
 }
 
 func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
-	// Each function reads version 1, and returns what it does after the table has moved on.
 	routes := map[string]func(*burial) func(){
 		"last batch": func(b *burial) func() {
 			table := open(b.T, b.store, Options{})
@@ -393,18 +399,7 @@ func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 			}
 		},
 	}
-	for route, prepare := range routes {
-		for moment, arrange := range burialMoments {
-			t.Run(route+"/"+moment, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					b := newBurial(t)
-					ask := prepare(b)
-					arrange(b)
-					ask()
-				})
-			})
-		}
-	}
+	forEachBurial(t, routes, burialMoments, func(_ *burial, ask func()) { ask() })
 }
 
 func (b *burial) wantVersionGone(id string) {
@@ -413,6 +408,24 @@ func (b *burial) wantVersionGone(id string) {
 	if fate != conflict.VersionGone || err != nil {
 		b.Errorf("%v, %v", fate, err)
 	}
+}
+
+// The index of a busy table reads the next commit while it lists the log. The late write arrives between the two.
+func TestAnIndexDoesNotKeepALateCommitThatItReadBesideItsListing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBurial(t)
+		b.must(b.mem.Delete(t.Context(), deltalog.CommitName(1)))
+		g := b.group()
+		b.write(1, fileNamed("one"))
+		send := b.sender(g.Index().Begin, g.Commit) // the index finds one commit, so it expects another
+		b.goOn()
+		b.once(storetest.Get, func() {
+			synctest.Wait() // for the listing
+			b.checkpoint()
+			b.bury()
+		})
+		b.resend(send)
+	})
 }
 
 func TestASearchDoesNotFindAWriteBehindACheckpoint(t *testing.T) {

@@ -126,6 +126,29 @@ func TestABuriedCommitIsTakenBackWhateverTheResponse(t *testing.T) {
 	}
 }
 
+// The search for an offer lists some commits. Before it reads them, one is cleaned up and written again.
+func TestListedCommitsAreNotReplacedByLateOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTimedStore(t)
+		s.others(t, 2)
+		time.Sleep(time.Hour)
+		late := func(_ context.Context, get func() error) error {
+			s.cleanUp(t, time.Minute)
+			if err := s.PutIfAbsent(t.Context(), deltalog.CommitName(1), []byte(add("late")+"\n")); err != nil {
+				t.Error(err)
+			}
+			return get()
+		}
+		store := storetest.Faulty(s, storetest.OnCall(storetest.Get, 1, late))
+		c := newCommitter(t, unguarded{store}, CommitOptions{})
+		for _, err := range c.commitsBetween(t.Context(), "", 1, 1) {
+			if !errors.Is(err, logstore.ErrNotFound) {
+				t.Errorf("reading version 1: %v", err)
+			}
+		}
+	})
+}
+
 // A repeated call finds its commit, which then looks buried. It adds no file that could prove the opposite.
 func TestACommitOfAnEarlierCallIsNeverTakenBack(t *testing.T) {
 	for version := range int64(2) {

@@ -3,6 +3,7 @@ package deltalog
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,6 +95,10 @@ func TestAfter(t *testing.T) {
 		{"the same further on", map[string]int{"3": 3, "4": 4, "5": 9, "6": 6, "6c": 6}, "", "[5]"},
 		{"the same with a newer checkpoint", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 10}, "", "[4]"},
 		{"the same before another gap", map[string]int{"3": 3, "4": 9, "5": 5, "7": 7, "7c": 7}, "", "[4 6]"},
+		{"a write at the newest checkpoint", map[string]int{"3": 3, "4": 9, "4c": 4, "5": 5}, "", "[4]"},
+		{"a write that only a checkpoint shows to be late", map[string]int{"3": 3, "4": 9, "5": 9, "5c": 5}, "", "[4]"},
+		{"two writes in a row", map[string]int{"3": 3, "4": 9, "5": 9, "6": 6, "6c": 10}, "", "[4 to 5]"},
+		{"a write after an earlier gap", map[string]int{"0": 0, "1": 1, "3": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"a write after a checkpoint that has stayed", map[string]int{"3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"a write with the checkpoint before it", map[string]int{"3": 3, "3c": 9, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"two writes at a checkpoint", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
@@ -147,6 +152,10 @@ func TestATimestampTellsACopyFromALateWrite(t *testing.T) {
 		{"a copy", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 0, true},
 		{"an original", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 120 * time.Minute, false},
 		{"a slow writer", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 110 * time.Minute, false},
+		{"a writer that takes seconds", map[string]int{"3": 100, "4": 120, "5": 120, "5c": 110},
+			120*time.Minute - 30*time.Second, false},
+		{"a slow writer long afterwards", map[string]int{"3": 100, "4": 130, "5": 200, "5c": 120},
+			190 * time.Minute, false},
 		{"a writer's clock is ahead", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 99 * time.Hour, false},
 		{"the store's clock is ahead", map[string]int{"3": future, "4": future + 9, "5": future, "5c": future},
 			0, false},
@@ -174,6 +183,32 @@ func TestOnlyLateFilesCostAnotherListing(t *testing.T) {
 		store := storetest.Faulty(logOf(t, tt.files).Store(), func(storetest.Call) storetest.Fault { return nil })
 		if _, err := Open(store, Options{}).After(t.Context(), 3); err != nil || store.Calls() != tt.listings {
 			t.Errorf("%s: %d requests, %v", name, store.Calls(), err)
+		}
+	}
+}
+
+func TestALateCommitIsNotTrustedAfterAFailedRequest(t *testing.T) {
+	listed := logstore.Entry{ModTime: time.UnixMilli(0), ETag: "listed"}
+	read := logstore.Entry{ModTime: listed.ModTime.Add(time.Hour), ETag: "other"}
+	for name, ask := range map[string]func(*Log) error{
+		"late in the listing": func(l *Log) error { _, err := l.After(t.Context(), 3); return err },
+		"late when read":      func(l *Log) error { return l.checkStillListed(t.Context(), 4, listed, read) },
+	} {
+		for failing := int64(1); ; failing++ {
+			var calls atomic.Int64
+			mem := logOf(t, map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}).Store()
+			store := storetest.Faulty(mem, func(storetest.Call) storetest.Fault {
+				if calls.Add(1) == failing {
+					return storetest.Fail(logstore.ErrDenied)
+				}
+				return nil
+			})
+			if ask(Open(store, Options{})) == nil {
+				t.Errorf("%s: no error after request %d has failed", name, failing)
+			}
+			if calls.Load() < failing {
+				break
+			}
 		}
 	}
 }
