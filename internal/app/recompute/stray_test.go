@@ -1,12 +1,14 @@
 package recompute
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -80,6 +83,18 @@ func (f strayed) info(fields string) action.Action {
 	return info
 }
 
+// escape spells the file's path with a needless escape in all commits up to the move.
+func (f strayed) escape() {
+	escaped := strings.Replace(f.file.Path, "part", "%70art", 1)
+	for version := range int64(strayVersion + 1) {
+		name := deltalog.CommitName(version)
+		text, _, err := f.store.Get(f.Context(), name, math.MaxInt32)
+		f.check(err)
+		f.check(f.store.Put(f.Context(), name, bytes.ReplaceAll(text, []byte(f.file.Path), []byte(escaped))))
+	}
+	f.file.Path = escaped
+}
+
 // checkpoint writes the checkpoint of the move, with or without the old file.
 func (f strayed) checkpoint(keepsFile bool) {
 	s, err := f.log().Snapshot(f.Context(), deltalog.SnapshotOptions{Version: new(int64(strayVersion))})
@@ -113,7 +128,10 @@ func (f strayed) checkEachRowOnce() {
 
 // tagging returns a transaction that adds the selected files again, with a tag.
 func (f strayed) tagging(dataChange bool) *conflict.Transaction {
-	s := f.snapshot()
+	return f.taggingIn(f.snapshot(), dataChange)
+}
+
+func (f strayed) taggingIn(s *deltalog.Snapshot, dataChange bool) *conflict.Transaction {
 	txn := &conflict.Transaction{}
 	f.check(txn.ReadFrom(s))
 	adds, err := txn.SelectFiles(f.Context(), s, conflict.Read{SQL: "id = 15"})
@@ -206,6 +224,129 @@ func TestNoRouteReusesAFileBeforeTheCheckpointOfAStrayRemove(t *testing.T) {
 	}
 }
 
+func TestNoRouteMissesAStrayRemove(t *testing.T) {
+	cases := map[string]func(strayed){
+		"right after a checkpoint": func(f strayed) {
+			f.fixture.checkpoint()
+			f.move(strayForms["no vector"], false)
+		},
+		"of a path with an escape": func(f strayed) {
+			f.move(strayForms["no vector"], false)
+			f.escape()
+		},
+	}
+	for route, run := range routes {
+		for name, arrange := range cases {
+			t.Run(route+"/"+name, func(t *testing.T) {
+				f := newStrayed(t)
+				arrange(f)
+				if err := run(f, f.open()); !errors.Is(err, ledger.ErrStrayRemove) {
+					t.Error(err)
+				}
+			})
+		}
+	}
+}
+
+// A program may name a file in its actions without having selected it.
+func TestAnEngineDoubtsAFileThatWasNotSelected(t *testing.T) {
+	for name, fill := range map[string]func(*conflict.Transaction, *action.Add){
+		"only its add changes": func(txn *conflict.Transaction, file *action.Add) {
+			file.DataChange = false
+			txn.Actions = []action.Action{file}
+			txn.CommitInfo = &action.CommitInfo{}
+			txn.CommitInfo.SetString("isolationLevel", "SnapshotIsolation")
+		},
+		"it is rewritten": func(txn *conflict.Transaction, file *action.Add) {
+			copied := *file
+			copied.Path = "copied.parquet"
+			txn.Actions = []action.Action{file.Removal(new(int64(1)), true), &copied}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newStrayed(t)
+			f.move(strayForms["no vector"], false)
+			txn := &conflict.Transaction{ReadFiles: []conflict.ReadFile{}}
+			fill(txn, f.file)
+			f.check(txn.ReadFrom(f.snapshot()))
+			if _, err := conflict.Check(t.Context(), txn); !errors.Is(err, ledger.ErrStrayRemove) {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestAnEngineTrustsTheCheckpointThatKeepsAFile(t *testing.T) {
+	f := newStrayed(t)
+	f.move(strayForms["no vector"], false)
+	log := f.log()
+	check := func() error {
+		s, err := log.Snapshot(t.Context(), deltalog.SnapshotOptions{})
+		f.check(err)
+		defer s.Close()
+		return errorOf(conflict.Check(t.Context(), f.taggingIn(s, true)))
+	}
+	if err := check(); !errors.Is(err, ledger.ErrStrayRemove) {
+		t.Errorf("before the checkpoint: %v", err)
+	}
+	f.checkpoint(true)
+	f.check(check())
+}
+
+// The committer takes no snapshot before the commit, and the transaction hasn't come from one.
+func TestACommitterDoubtsARemoveThatItHasFollowed(t *testing.T) {
+	f := newStrayed(t)
+	c, err := conflict.NewCommitter(t.Context(), f.log(), conflict.CommitOptions{})
+	f.check(err)
+	f.check(c.Refresh(t.Context()))
+	f.move(strayForms["no vector"], false)
+	f.check(c.Refresh(t.Context()))
+	head := c.Head()
+	txn := &conflict.Transaction{
+		ReadVersion: head.Version, Protocol: head.Protocol, Metadata: head.Metadata,
+		Actions: []action.Action{f.file}, ReadFiles: []conflict.ReadFile{},
+	}
+	if _, err := c.Commit(t.Context(), txn); !errors.Is(err, ledger.ErrStrayRemove) {
+		t.Error(err)
+	}
+}
+
+func TestAFailedRequestEndsNoDoubt(t *testing.T) {
+	for name, write := range map[string]func(strayed, *deltalog.Log) error{
+		"commit": func(f strayed, log *deltalog.Log) error {
+			c, err := conflict.NewCommitter(f.Context(), log, conflict.CommitOptions{})
+			if err != nil {
+				return err
+			}
+			return errorOf(c.Commit(f.Context(), f.tagging(true)))
+		},
+		"checkpoint": func(f strayed, log *deltalog.Log) error {
+			o := maintenance.CheckpointOptions{Now: f.snapshot().Head().Entry.ModTime}
+			return errorOf(maintenance.Checkpoint(f.Context(), log, o))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newStrayed(t)
+			f.move(strayForms["no vector"], false, f.info(`"operation":"OPTIMIZE"`))
+			for failing := int64(1); ; failing++ {
+				var calls atomic.Int64
+				store := storetest.Faulty(f.store, func(storetest.Call) storetest.Fault {
+					if calls.Add(1) == failing {
+						return storetest.Fail(logstore.ErrDenied)
+					}
+					return nil
+				})
+				if write(f, deltalog.Open(store, deltalog.Options{})) == nil {
+					t.Fatalf("written after request %d has failed", failing)
+				}
+				if calls.Load() < failing {
+					break
+				}
+			}
+		})
+	}
+}
+
 func TestStrayRemoveOfAWinnerDoublesNoRow(t *testing.T) {
 	for _, route := range []string{"delete", "update", "upsert"} {
 		for name, form := range strayForms {
@@ -292,6 +433,15 @@ func TestOtherWorkGoesOnAfterAStrayRemove(t *testing.T) {
 	f.checkEachRowOnce()
 }
 
+func TestRestoreMayRemoveADoubtedFile(t *testing.T) {
+	f := newStrayed(t)
+	f.move(strayForms["no vector"], false)
+	f.check(errorOf(f.open().Restore(t.Context(), deltaskip.RestoreOptions{Version: new(int64(0))})))
+	if ids := f.ids(f.open(), "id > 0"); len(ids) > 0 {
+		t.Errorf("the ids are %v", ids)
+	}
+}
+
 func TestFileThatWasProperlyRemovedMayComeBack(t *testing.T) {
 	f := newStrayed(t)
 	f.write(strayVersion, f.file.Removal(new(int64(1)), true))
@@ -351,7 +501,8 @@ func TestNewVectorOfAnUnknownWriterLeavesNoDoubt(t *testing.T) {
 				unmarked := *f.file
 				unmarked.DeletionVector = nil
 				f.write(strayVersion, f.file.Removal(new(int64(1)), true), &unmarked)
-				actions := []action.Action{unmarked.Removal(new(int64(1)), true), f.file}
+				gone := &action.Remove{Path: "gone.parquet", DataChange: true} // so that the ledger keeps this commit
+				actions := []action.Action{unmarked.Removal(new(int64(1)), true), gone, f.file}
 				if addFirst {
 					slices.Reverse(actions)
 				}
@@ -362,6 +513,32 @@ func TestNewVectorOfAnUnknownWriterLeavesNoDoubt(t *testing.T) {
 			})
 		}
 	}
+}
+
+// An Engine can't look a file up, so the index that follows the log has to report the add, too.
+func TestAnEngineTrustsAFileThatWasAddedAgain(t *testing.T) {
+	f := newStrayed(t)
+	index, err := conflict.OpenIndex(t.Context(), f.log(), conflict.IndexOptions{})
+	f.check(err)
+	defer index.Close()
+	check := func() error {
+		txn, err := index.Begin(t.Context())
+		f.check(err)
+		adds, err := index.SelectFiles(t.Context(), txn, conflict.Read{SQL: "id = 15"})
+		f.check(err)
+		for _, a := range adds {
+			a.DataChange = true
+			txn.Actions = append(txn.Actions, a)
+		}
+		return errorOf(conflict.Check(t.Context(), txn))
+	}
+	f.check(check())
+	f.move(strayForms["no vector"], false)
+	if err := check(); !errors.Is(err, ledger.ErrStrayRemove) {
+		t.Errorf("after the remove: %v", err)
+	}
+	f.write(strayVersion+1, f.file)
+	f.check(check())
 }
 
 func TestCompactionLeavesOutADoubtedFile(t *testing.T) {
@@ -421,8 +598,10 @@ func TestOwnCheckpointWaitsForThatOfAnOptimize(t *testing.T) {
 	}
 	t.Run("it comes", func(t *testing.T) {
 		f := optimized(t, strayForms["no vector"])
-		if err := write(f, 0); !errors.Is(err, logstore.ErrNotWritten) {
-			t.Errorf("before the other checkpoint: %v", err)
+		for _, later := range []time.Duration{0, -time.Minute} { // this machine's clock may be behind
+			if err := write(f, later); !errors.Is(err, logstore.ErrNotWritten) {
+				t.Errorf("after %s: %v", later, err)
+			}
 		}
 		f.checkpoint(false)
 		f.check(write(f, 0))
@@ -432,6 +611,13 @@ func TestOwnCheckpointWaitsForThatOfAnOptimize(t *testing.T) {
 		f := optimized(t, strayForms["no vector"])
 		f.check(write(f, ledger.WatchedFor+time.Minute))
 		f.check(routes["delete"](f, f.open()))
+	})
+	t.Run("it would keep the file, which the remove spells differently", func(t *testing.T) {
+		f := optimized(t, func(r *action.Remove) {
+			strayForms["no vector"](r)
+			strayForms["another spelling"](r)
+		})
+		f.check(write(f, 0))
 	})
 	t.Run("the remove names the vector", func(t *testing.T) {
 		f := optimized(t, func(*action.Remove) {})
