@@ -1,13 +1,13 @@
 package conditions
 
 import (
-	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 )
 
 // The manual promises this in docs/operating.md, "Memory".
@@ -29,7 +29,7 @@ func TestLiveHeapIsWithinTheLimitPlusThePausedLoops(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			link := &link{condition: condition{memory: limit}}
 			store := link.connect(c.table.shared(t))
-			before := liveHeap()
+			before := heap.Live()
 			table := link.open(t, store)
 			loop := func(i int) batches {
 				if i%2 == 0 {
@@ -49,24 +49,16 @@ func TestLiveHeapIsWithinTheLimitPlusThePausedLoops(t *testing.T) {
 					}
 				})
 			}
-			var peak int
+			var peak int64
 			for range 6 {
 				time.Sleep(190 * time.Millisecond)
 				synctest.Wait()
-				peak = max(peak, liveHeap()-before)
+				peak = max(peak, heap.Live()-before)
 			}
 			t.Logf("%s: %d MiB", name, peak/mib)
-			if most := limit + c.paused*loopBytes; peak > most {
+			if most := int64(limit + c.paused*loopBytes); peak > most {
 				t.Errorf("%s: want at most %d MiB", name, most/mib)
 			}
 		})
 	}
-}
-
-func liveHeap() int {
-	runtime.GC()
-	runtime.GC() // a sync.Pool survives one collection
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int(stats.HeapAlloc)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 )
 
 const (
@@ -287,7 +288,7 @@ func peakHeap(f func()) (peak int) {
 	defer debug.SetGCPercent(debug.SetGCPercent(25)) // only a collection measures the live heap
 	ballast := make([]byte, 32*mib)                  // a tiny heap would be collected all the time
 	defer runtime.KeepAlive(ballast)
-	before := liveHeap()
+	before := int(heap.Live())
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	measured := make(chan struct{})

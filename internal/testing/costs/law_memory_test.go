@@ -3,10 +3,11 @@ package costs
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"sync"
 	"testing/synctest"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 )
 
 // These are the figures of docs/files.md.
@@ -69,26 +70,18 @@ func (s step) pageMemory() (n int64) {
 // peakHeap returns by how much the live heap grows during a call. It takes samples while all goroutines wait for the
 // store or the consumer, at growing intervals. So it misses what a worker holds only while it computes.
 func peakHeap(ctx context.Context, trip time.Duration, call func()) (peak int64) {
-	before := liveHeap()
+	before := heap.Live()
 	var sampler sync.WaitGroup
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	sampler.Go(func() {
 		for interval := trip; sleep(ctx, interval) == nil; interval += interval / 2 {
 			synctest.Wait()
-			peak = max(peak, liveHeap()-before)
+			peak = max(peak, heap.Live()-before)
 		}
 	})
 	call()
 	stop()
 	sampler.Wait()
 	return peak
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // pools keep their contents for one collection
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
 }

@@ -1,6 +1,10 @@
 package costs
 
-import "time"
+import (
+	"time"
+
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
+)
 
 // This file lists all files of a long table. Random queries and settings seldom combine the most files with the
 // tightest bound, or with the most threads.
@@ -44,9 +48,9 @@ func listWithoutGrowth(s *selection) {
 		switch s.taken {
 		case len(s.want) / 4:
 			time.Sleep(time.Nanosecond) // until the scan has run as far ahead as it may
-			early = liveHeap()
+			early = heap.Live()
 		case len(s.want):
-			last = liveHeap()
+			last = heap.Live()
 		}
 	}
 	s.within("memory", float64(last-early)/mib, slackMiB, "MiB of growth")

@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -341,13 +342,13 @@ func TestMemoryOfRemovals(t *testing.T) {
 	held := func(files int) (dryRun, overwrite int64) {
 		store, _ := crowdedLog{seed: *firstSeed, files: files, noteBytes: noteBytes, checkpointed: true}.write(t)
 		table := openCrowded(t, store, deltaskip.Options{})
-		before := liveHeap()
-		measure := func() { dryRun = liveHeap() - before } // the last part counts, because nothing is read ahead then
+		before := heap.Live()
+		measure := func() { dryRun = heap.Live() - before } // the last part counts, because nothing is read ahead then
 		if n := must(tryDeletion(t, table, measure)); n != files {
 			t.Errorf("the dry run saw %d of %d files", n, files)
 		}
 		o := deltaskip.OverwriteOptions{Confirm: func(deltaskip.ChangeResult) error {
-			overwrite = liveHeap() - before
+			overwrite = heap.Live() - before
 			return errMeasured
 		}}
 		noRows := func(func(arrow.RecordBatch, error) bool) {}

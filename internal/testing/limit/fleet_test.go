@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -78,12 +79,12 @@ func (f fleet) run(t *testing.T) float64 {
 	calling.Wait()
 	time.Sleep(time.Hour) // for maintenance
 
-	open := liveHeap()
+	open := heap.Live()
 	for _, table := range tables {
 		table.Close()
 	}
 	clear(tables)
-	held := open - liveHeap()
+	held := open - heap.Live()
 	runtime.KeepAlive(stores)
 	t.Logf("%d tables: %d calls, %.2f a second for the busiest; %.1f MiB held under a limit of %d",
 		f.tables, allCalls.Load(), rate, float64(held)/(1<<20), f.bytes>>20)

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -170,13 +171,13 @@ func TestCommittersStayWithinSharedLimit(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 
-		open := liveHeap()
+		open := heap.Live()
 		for _, g := range committers {
 			g.Close()
 		}
 		clear(committers)
 		o.Cache.Close()
-		held := open - liveHeap()
+		held := open - heap.Live()
 		runtime.KeepAlive(stores)
 		t.Logf("the committers hold %d KiB", held>>10)
 		if most := int64(bytes + tables*openTableBytes); held > most {

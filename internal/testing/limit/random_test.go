@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -57,24 +58,16 @@ func playSharers(t *testing.T, limit *conflict.SharedLimit, bytes int64, seed ui
 	playing.Wait()
 	time.Sleep(time.Hour)
 
-	open := liveHeap()
+	open := heap.Live()
 	for _, s := range sharers {
 		s.close()
 	}
-	held := open - liveHeap()
+	held := open - heap.Live()
 	runtime.KeepAlive(sharers) // their stores are in the heap, too
 	t.Logf("the tables hold %d KiB", held>>10)
 	if most := bytes + tables*sharerWriters*openTableBytes; held > most {
 		t.Errorf("want at most %d KiB", most>>10)
 	}
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // for the pools
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
 }
 
 const (
