@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -165,6 +166,7 @@ func (c *Committer) Close() {
 	if c.o.Cache == nil { // otherwise the caller closes it
 		c.checker.o.Cache.Close()
 	}
+	c.tail.evict(math.MaxInt64) // keeps only the newest state, for Head
 	if c.leaveLimit != nil {
 		c.leaveLimit()
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -367,4 +368,21 @@ func TestMemoryOfRemovals(t *testing.T) {
 	if each := (largeOverwrite - smallOverwrite) / (many - few); each > overwritingBytes {
 		t.Errorf("an overwrite holds %d bytes for each file, want at most %d", each, overwritingBytes)
 	}
+}
+
+// A program may keep a closed table for its queries. The last commit can be larger than all limits of memory.
+func TestClosedTableHoldsNoCommits(t *testing.T) {
+	store, _ := crowdedLog{seed: *firstSeed, files: manyFiles, checkpointed: true}.write(t)
+	table := must(deltaskip.Open(t.Context(), store, deltaskip.Options{NoMaintenance: true}))
+	version := must(table.Delete(t.Context(), "true")).Version
+	table.Close()
+	if got := table.Head().Version; got != version {
+		t.Errorf("the closed table has version %d, want %d", got, version)
+	}
+	with := heap.Live()
+	runtime.KeepAlive(table)
+	if held := with - heap.Live(); held > mib {
+		t.Errorf("the closed table holds %d bytes", held)
+	}
+	runtime.KeepAlive(store)
 }
