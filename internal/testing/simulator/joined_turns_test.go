@@ -217,10 +217,33 @@ func TestASlowCallWithThePopularKeyHoldsUpOthersOnce(t *testing.T) {
 	})
 }
 
+// An idle replica learns of a claim only by the poll of its turn. A Build in that turn could defeat the claim.
+func TestNoBuildBeginsInATurnThatHasFoundAClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
+		s.longestWait(s.serve(settling, 0.5))
+		held := &entry{keys: []int{popularKey}}
+		rival := s.open(bucket.Line{}, 0).Committer
+		err := rival.Pause(t.Context(), func(context.Context) error {
+			s.start(0, held)
+			time.Sleep(5 * time.Second)
+			if s.isBuilt(held) {
+				return errors.New("a call was built during the claim")
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+		s.longestWait([]*entry{held})
+		s.verify(s.entries)
+	})
+}
+
 // A slow call that reads every row loses to calls of any key, so these must heed its claim, too.
 func TestASlowCallThatReadsAllGetsItsTurn(t *testing.T) {
 	const slow = 3 * time.Second
-	boundMedian(t, 8*slow, func(t *testing.T, seed uint64) time.Duration {
+	boundMedian(t, 6*slow, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		reader := &entry{keys: []int{-1}, slow: true}
 		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
@@ -550,7 +573,8 @@ func TestClosingBusyJoiners(t *testing.T) {
 					}
 				})
 			}
-			delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, 2*time.Second) })
+			const slow = 2 * time.Second
+			delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
 			for i := range 9 {
 				s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
 				s.serve(time.Second, 0.5)
