@@ -53,11 +53,9 @@ type Column struct {
 	MaxDepth int64
 
 	Reason string // why some files lack bounds; empty if all have them
-	// LikeNaN means that the first file without bounds has the statistics of a column with a NaN. A repair gives such
-	// a column no bounds.
-	LikeNaN bool
 
 	firstUnbounded int64 // index of the first file without bounds, in log order
+	likeNaN        bool  // see [LooksLikeNaN]
 }
 
 // Unbounded returns the number of files without statistics that a comparison could use.

@@ -19,6 +19,10 @@ const maxScanned = 100_000
 // reasonOfNaN is the reason for a float column that has only a null count.
 const reasonOfNaN = "the statistics have a null count but no minimum and maximum, which is right for a file with NaN"
 
+// LooksLikeNaN reports whether a column's first file without bounds has the statistics of a file with a NaN. A repair
+// gives such a file no bounds. It isn't a method, because the public package clustering exports [Column].
+func LooksLikeNaN(c Column) bool { return c.likeNaN }
+
 // explain sets Reason for each column that lacks bounds in some files. The reason is the column's type or a table
 // property, or else a fault in the first of these files.
 func (m *measurer) explain(ctx context.Context) error {
@@ -54,7 +58,7 @@ func (m *measurer) explain(ctx context.Context) error {
 		for _, c := range wanted[n] {
 			reason := m.whyUnbounded(c.Column, add)
 			c.Reason = fmt.Sprintf("%s (as in %s)", reason, add.Path)
-			c.LikeNaN = reason == reasonOfNaN
+			c.likeNaN = reason == reasonOfNaN
 		}
 		n++
 	}

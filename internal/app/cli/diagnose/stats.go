@@ -216,7 +216,7 @@ func (t *table) lacksBounds(measured []clustering.Column) (bool, error) {
 	asked := declared.StatisticsColumns(table, nil)
 	return slices.ContainsFunc(measured, func(c clustering.Column) bool {
 		usable, _ := c.Column.BoundsUsable()
-		return usable && c.Unbounded() > 0 && !c.LikeNaN && slices.Contains(asked, c.Column)
+		return usable && c.Unbounded() > 0 && !clustering.LooksLikeNaN(c) && slices.Contains(asked, c.Column)
 	}), nil
 }
 
