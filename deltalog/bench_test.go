@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -125,16 +126,11 @@ func TestReplayMemory(t *testing.T) {
 	mem := newTable(t, nil, lines)
 	put(t, mem, checkpointName(0), checkpointLines(0)...) // its adds have to be looked up among the keys
 	lines = nil
-	var before, after runtime.MemStats
-	runtime.GC()
-	runtime.GC() // the second one empties pools
-	runtime.ReadMemStats(&before)
+	before := heap.Live()
 	s := snapshot(t, mem, deltalog.SnapshotOptions{})
-	runtime.GC()
-	runtime.GC() // the second one empties pools
-	runtime.ReadMemStats(&after)
+	after := heap.Live()
 	runtime.KeepAlive(s)
-	if perKey := float64(after.HeapAlloc-before.HeapAlloc) / n; perKey > 100 && after.HeapAlloc > before.HeapAlloc {
+	if perKey := float64(after-before) / n; perKey > 100 {
 		t.Errorf("%.0f bytes for each key", perKey)
 	} else {
 		t.Logf("%.1f bytes for each key", perKey)

@@ -3,7 +3,6 @@ package deltalog
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -195,10 +194,9 @@ func TestALateCommitIsNotTrustedAfterAFailedRequest(t *testing.T) {
 		"late when read":      func(l *Log) error { return l.checkStillListed(t.Context(), 4, listed, read) },
 	} {
 		for failing := int64(1); ; failing++ {
-			var calls atomic.Int64
 			mem := logOf(t, map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}).Store()
-			store := storetest.Faulty(mem, func(storetest.Call) storetest.Fault {
-				if calls.Add(1) == failing {
+			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
+				if c.N == failing {
 					return storetest.Fail(logstore.ErrDenied)
 				}
 				return nil
@@ -206,7 +204,7 @@ func TestALateCommitIsNotTrustedAfterAFailedRequest(t *testing.T) {
 			if ask(Open(store, Options{})) == nil {
 				t.Errorf("%s: no error after request %d has failed", name, failing)
 			}
-			if calls.Load() < failing {
+			if store.Calls() < failing {
 				break
 			}
 		}

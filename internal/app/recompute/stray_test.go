@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -329,9 +328,8 @@ func TestAFailedRequestEndsNoDoubt(t *testing.T) {
 			f := newStrayed(t)
 			f.move(strayForms["no vector"], false, f.info(`"operation":"OPTIMIZE"`))
 			for failing := int64(1); ; failing++ {
-				var calls atomic.Int64
-				store := storetest.Faulty(f.store, func(storetest.Call) storetest.Fault {
-					if calls.Add(1) == failing {
+				store := storetest.Faulty(f.store, func(c storetest.Call) storetest.Fault {
+					if c.N == failing {
 						return storetest.Fail(logstore.ErrDenied)
 					}
 					return nil
@@ -339,7 +337,7 @@ func TestAFailedRequestEndsNoDoubt(t *testing.T) {
 				if write(f, deltalog.Open(store, deltalog.Options{})) == nil {
 					t.Fatalf("written after request %d has failed", failing)
 				}
-				if calls.Load() < failing {
+				if store.Calls() < failing {
 					break
 				}
 			}
