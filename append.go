@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"reflect"
 	"slices"
 	"sync"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
-	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/load"
 	"github.com/deltaskip/deltaskip/internal/table/unapplied"
@@ -97,8 +95,9 @@ type AppendOptions struct {
 	// Actions are committed together with the rows, such as an [Txn] that makes the append happen once.
 	Actions []Action
 	Files   FileOptions
-	// OwnVersion keeps the rows out of the versions of upserts and deletes by keys: see [Table.UpsertWith]. Set it if
-	// readers of the table skip commits that change rows, as Spark's skipChangeCommits does.
+	// OwnVersion has no effect.
+	//
+	// Deprecated: An append shares a version only with other appends, so leave it out.
 	OwnVersion bool
 	// UserMetadata is a text for the table's history, as in [ChangeOptions].
 	UserMetadata string
@@ -114,6 +113,8 @@ func (t *Table) Append(ctx context.Context, batches ...arrow.RecordBatch) (Commi
 // After an error that matches [ErrOutcomeUnknown], the rows may be in the table: call [Table.Resolve]. After
 // any other error they are not.
 //
+// An append shares a version only with other appends, so a stream that skips changes of rows still gets its rows.
+//
 // Each call makes a file, and small files make a table slow to read. So collect rows for some seconds before you append
 // them. A [Collector] does this for many callers.
 func (t *Table) AppendWith(
@@ -123,12 +124,6 @@ func (t *Table) AppendWith(
 		return Committed{}, err
 	}
 	defer t.enter().Leave(ctx)
-	if len(batches) == 1 && batches[0].NumRows() > 0 && !o.AddColumns && !o.OwnVersion && o.UserMetadata == "" &&
-		reflect.ValueOf(o.Files).IsZero() {
-		if result, err := t.queue.Append(ctx, batches[0], o.Actions...); !errors.Is(err, change.ErrNotShared) {
-			return result.Committed, err
-		}
-	}
 	a := t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
 		for i := 0; i < len(batches) && yield(batches[i], nil); i++ {
 		}
@@ -237,13 +232,11 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 	parameters := map[string]string{"mode": "Append", "partitionBy": operation.List(txn.Metadata.PartitionColumns...)}
 	txn.CommitInfo = operation.Info("WRITE", parameters, metrics)
 	operation.SetUserMetadata(txn.CommitInfo, a.o.UserMetadata)
-	if len(a.o.Actions) == 0 { // numbered batches have to stay in order
-		end, err := a.t.queue.AdmitAppend(ctx, a.batches)
-		if err != nil {
-			return err
-		}
-		defer end()
+	end, err := a.t.queue.AdmitAppend(ctx, a.batches)
+	if err != nil {
+		return err
 	}
+	defer end()
 	a.committed, err = c.Commit(ctx, txn)
 	return err
 }

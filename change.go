@@ -96,9 +96,9 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // are found by statistics. If the table declares its key (property deltaskip.keys), only the pages that may have the
 // keys are read. Otherwise the keys of these files are read once, and stay in memory within [Options].MaxCacheBytes.
 //
-// Small upserts, deletes by keys and appends that wait at the same time become one version, with the result of running
-// them in order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than
-// 10,000 rows or 8 MiB, or if its options have OwnVersion or Progress.
+// Small upserts and deletes by keys that wait at the same time become one version, with the result of running them in
+// order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than 10,000 rows
+// or 8 MiB, or if its options have OwnVersion or Progress.
 //
 // Other writers may change the table meanwhile. If they change the same rows, or the same file of a table without
 // deletion vectors, the work is done again. Of two concurrent upserts of one key, the later one replaces the row of the

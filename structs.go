@@ -128,7 +128,7 @@ func fieldsBelow(t arrow.DataType) []arrow.Field {
 	return nil
 }
 
-// maxRowsAtOnce is the most rows that AppendRows converts to one batch, which can share a version with other calls.
+// maxRowsAtOnce is the most rows that AppendRows converts to one batch. It streams more, to save memory.
 const maxRowsAtOnce = 1 << 15
 
 // AppendRows is [Table.Append] for structs, whose fields are as in [records.Schema]. Each value is converted exactly to

@@ -28,6 +28,7 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // and then sees the writes of those before it. TransactWith returns only when these are committed. A transaction
 // commits by itself if it reads keys and changes rows by the thousands, overwrites, or uses the clock in a predicate.
 // So does one with OwnVersion, Progress or a negative Budget. Only transactions with equal options share a version.
+// A transaction that only appends never shares one with a transaction that upserts, updates or deletes.
 //
 // Within f, change the table only through tx. A call on the Table commits by itself, and if it changes what f has read,
 // TransactWith ends with an error that says so.

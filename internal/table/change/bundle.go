@@ -144,6 +144,13 @@ func (b *bundle) conflictWithMembers() *conflict.Conflict {
 	return rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion+1)
 }
 
+// fits reports whether the last run of a transaction may share a version with the members. A rerun may be of another
+// kind than the run by which the call has joined the group. A run that writes nothing fits all.
+func (b *bundle) fits(c *call) bool {
+	differs := func(member *call) bool { return member.kind() != c.kind() && member.t.tx.writes() }
+	return !c.t.tx.writes() || !slices.ContainsFunc(b.members, differs)
+}
+
 // holdsBack reports whether the last run of a transaction changes rows that are reserved.
 func (b *bundle) holdsBack(c *call) bool {
 	return c.heldBy != nil || b.x.reservations.holdBack(c, func(*View) *footprint { return c.t.tx.writePrint() })
@@ -175,6 +182,9 @@ func (b *bundle) rerunAll(ctx context.Context, losers []*call) error {
 		b.rerun(ctx, c)
 		if ctx.Err() != nil {
 			return notCommitted(ctx)
+		}
+		if c.t.now == stacked && !b.fits(c) { // it waits for a bundle of its new kind
+			c.t.lose(ctx, b.conflictWithMembers())
 		}
 		if c.t.now == stacked && !b.holdsBack(c) {
 			b.add(c)
@@ -317,7 +327,7 @@ func (b *bundle) answers(result Result, err error) []answer {
 			a.route = backToCaller
 		case c.heldBy != nil:
 			a.route = held
-		case c.t.now == stale && err == nil: // there was no time for its rerun
+		case c.t.now == stale && err == nil: // there was no time for its rerun, or that run is of another kind
 			a.route = nextGroup
 		case unknown && !takesEffect: // its error may be about rows that were never committed
 			a.route = nextGroup

@@ -90,8 +90,8 @@
 //  5. The memory of Delete and Update doesn't grow with the number of rows that they change. A change by keys takes
 //     about 60 bytes for each row of the table that has one of its keys.
 //  6. Calls that share a version have the effect, and the counts of rows, of running them in the order of their
-//     positions. For upserts, deletes by keys and appends, that is the order of arrival. Calls that are under way
-//     together and share no version may commit in any order.
+//     positions. For upserts and deletes by keys, that is the order of arrival. Calls that are under way together and
+//     share no version may commit in any order. A call that only appends shares no version with a change.
 //  7. A change is refused, or found to have nothing to do, only on a version that was the newest during the call.
 //     [live.Table.Do] sees to that.
 //  8. A transaction sees one version and its own changes. It commits their net effect, and only if the rows that it has

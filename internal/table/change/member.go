@@ -29,7 +29,7 @@ type member struct {
 	orderType  schema.Type
 	orderField string // the table's name for it, if KeepNewer is set
 
-	keys     []arrow.Array     // the key columns of the batch, converted; nil for an append
+	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
 	counting []int             // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
@@ -48,14 +48,12 @@ func (m *member) admit() error {
 	if err := errors.Join(m.findDeleted(), m.findOrder()); err != nil {
 		return err
 	}
-	if m.kind != appendRows {
-		values, err := m.keyValues(m.batch)
-		if err != nil {
-			return err
-		}
-		m.keys = values
-		m.keyOf = m.merge.keys.Add(values)
+	values, err := m.keyValues(m.batch)
+	if err != nil {
+		return err
 	}
+	m.keys = values
+	m.keyOf = m.merge.keys.Add(values)
 	given := m.withoutInstructions(m.merge.view.Schema)
 	defer given.Release()
 	if err := m.findInherited(given); err != nil {
@@ -190,7 +188,7 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 
 // chooseRows decides between rows of the batch that have the same key.
 func (m *member) chooseRows() error {
-	if m.kind == appendRows {
+	if m.kind == existingRows {
 		for row := range int(m.batch.NumRows()) {
 			m.counting = append(m.counting, row)
 		}

@@ -86,7 +86,7 @@ func (m *merge) release() {
 
 // prepare admits the requests. It only fails if none of them can be carried out.
 func (m *merge) prepare(requests []*request) error {
-	first := firstKeyed(requests)
+	first := requests[0]
 	m.mem = zeroed.Allocator(first.o.Files.Allocator)
 	m.found = map[action.Key][]oldRow{}
 	if err := m.findKeyColumns(first); err != nil {
@@ -174,7 +174,7 @@ func (m *merge) chainSteps() error {
 		if one.refused != nil || len(one.counting) == 0 {
 			continue
 		}
-		if one.kind == appendRows { // it reads nothing, so its keys only matter if another member has them
+		if one.kind == existingRows {
 			values, err := one.keyValues(one.stored)
 			if err != nil {
 				return err
@@ -255,7 +255,7 @@ func (m *merge) readsOldRows() bool {
 	return len(m.compared)+len(m.inherited) > 0 || m.view.tracksRows() && m.rows != nil
 }
 
-// mayKeepRows reports whether a row of the table may stay although a step that isn't an append has its key.
+// mayKeepRows reports whether a row of the table may stay although a step has its key.
 func (m *merge) mayKeepRows() bool {
 	return len(m.compared) > 0 || slices.ContainsFunc(m.members, func(one *member) bool { return one.o.InsertOnly })
 }

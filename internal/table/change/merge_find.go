@@ -124,7 +124,7 @@ func (m *merge) deleterOf(key int32, old place) int32 {
 // has its value of a column.
 func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 	one := m.members[s.member]
-	if one.kind == appendRows || one.o.InsertOnly {
+	if one.kind == existingRows || one.o.InsertOnly {
 		return true
 	}
 	if one.o.KeepNewer {

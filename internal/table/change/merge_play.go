@@ -100,7 +100,7 @@ func (m *merge) play(old []*oldRow) *outcome {
 func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, oldUntil int32) []newRow {
 	step := &m.steps[s]
 	counts := &o.counts[step.member]
-	if m.members[step.member].kind == appendRows {
+	if m.members[step.member].kind == existingRows {
 		counts.inserted++
 		return append(live, newRow{step: s})
 	}

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -31,10 +30,10 @@ const (
 	maxGroupPredicates = 1000
 )
 
-// A Queue lets the upserts, deletes by keys and appends of one process share versions. A call that finds the queue idle
-// starts at once. Calls that arrive meanwhile form a group, which costs one search, one data file for each partition,
-// and one commit. The result is that of running them in order of arrival. Each caller gets its own [Result], and a call
-// that is refused doesn't affect the others. Calls with other key columns or [Options] wait for a later group.
+// A Queue lets the upserts and deletes by keys of one process share versions. A call that finds the queue idle starts
+// at once. Calls that arrive meanwhile form a group, which costs one search, one data file for each partition, and one
+// commit. The result is that of running them in order of arrival. Each caller gets its own [Result], and a call that is
+// refused doesn't affect the others. Calls with other key columns or [Options] wait for a later group.
 //
 // The transactions of a [Transactor] wait in the same queue, and form groups of their own.
 //
@@ -50,7 +49,6 @@ const (
 type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
-	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
 
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
@@ -114,22 +112,13 @@ func afterConflicts(earlier []*conflict.Conflict, r Result) Result {
 	return r
 }
 
-// ErrNotShared is returned by [Queue.Append] if the rows could not share a version with a change. Nothing was written.
+// ErrNotShared is returned by [Queue.Append]. Nothing was written.
 var ErrNotShared = errors.New("change: the rows share no version with a change")
 
-// Append appends rows together with the upserts and deletes that are waiting, and commits actions with them. It waits
-// for its group to begin for at most a second. If the error is [ErrNotShared], the caller appends the rows itself: a
-// blind append is cheaper, and never conflicts.
-func (q *Queue) Append(ctx context.Context, batch arrow.RecordBatch, actions ...action.Action) (Result, error) {
-	if err := datafile.CheckBatch(batch); err != nil {
-		return Result{}, err
-	}
-	r := &request{kind: appendRows, o: UpsertOptions{Actions: actions}, batch: batch}
-	a := q.submit(ctx, r, &retry.Budget{})
-	if a.route != final {
-		return Result{}, ErrNotShared
-	}
-	return a.Result, a.err
+// Append returns [ErrNotShared], so the caller appends the rows itself. Streams may skip a version that changes rows,
+// and would then miss the appended ones.
+func (q *Queue) Append(context.Context, arrow.RecordBatch, ...action.Action) (Result, error) {
+	return Result{}, ErrNotShared
 }
 
 // submit waits for the answer to a request. Unless that is final, the caller must carry out the request alone.
@@ -148,12 +137,6 @@ func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) an
 		return goOn
 	}
 	r.small = true
-	if !c.isAppend() {
-		q.keyed.Add(1)
-		defer q.keyed.Add(-1)
-	} else if q.keyed.Load() == 0 {
-		return goOn
-	}
 	return q.await(c)
 }
 
@@ -171,7 +154,6 @@ func mayShare(o Options, actions []action.Action) bool {
 // An admission chooses the calls of a group: requests, which become a merge, or transactions, which become a bundle.
 type admission struct {
 	first       *call
-	model       *call // the first call that isn't an append
 	rows, bytes int64
 	predicates  int
 	apps        map[string]bool // a commit has at most one batch of an application
@@ -198,7 +180,7 @@ func (g *admission) admit(c *call) (joins, complete bool) {
 	for _, app := range c.apps { // also of calls that are skipped, so that skipping changes no order of batches
 		g.apps[app] = true
 	}
-	if (c.request == nil) != (g.first.request == nil) {
+	if c.kind() != g.first.kind() {
 		return false, g.full
 	}
 	if g.full || repeats || !g.fits(c) {
@@ -213,18 +195,11 @@ func (g *admission) admit(c *call) (joins, complete bool) {
 
 // fits reports whether a call has the keys and the options of the group.
 func (g *admission) fits(c *call) bool {
-	if c.options.UserMetadata != g.first.options.UserMetadata {
-		return false
-	}
-	if c.isAppend() {
+	if c == g.first {
 		return true
 	}
-	g.model = cmp.Or(g.model, c)
-	if c == g.model {
-		return true
-	}
-	return sameOptions(g.model.options, c.options) &&
-		(c.request == nil || slices.EqualFunc(g.model.request.o.Keys, c.request.o.Keys, strings.EqualFold))
+	return sameOptions(g.first.options, c.options) &&
+		(c.request == nil || slices.EqualFunc(g.first.request.o.Keys, c.request.o.Keys, strings.EqualFold))
 }
 
 func sameOptions(a, b Options) bool {

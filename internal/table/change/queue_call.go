@@ -21,7 +21,7 @@ type call struct {
 
 	ctx         context.Context
 	budget      *retry.Budget
-	options     Options         // without Actions; all calls of a group have the same, except for appends
+	options     Options         // without Actions; all calls of a group have the same
 	actions     []action.Action // numbered batches
 	apps        []string        // their applications; a caller that has left may change its actions
 	rows, bytes int64
@@ -76,7 +76,30 @@ func (c *call) sharesApp(other *call) bool {
 	return slices.ContainsFunc(c.apps, func(app string) bool { return slices.Contains(other.apps, app) })
 }
 
-func (c *call) isAppend() bool { return c.request != nil && c.request.kind == appendRows }
+// A callKind is what all calls of a group have in common. Streams judge a version as a whole: Spark's
+// skipChangeCommits skips it if it removes a file. So appended rows never share a version with changes. Package
+// conflict has the same rule for the transactions that it joins.
+type callKind uint8
+
+const (
+	byKeys       callKind = iota // an upsert or a delete by keys
+	changesRows                  // a transaction that upserts, updates or deletes
+	appendsAfter                 // a transaction that reads, and only appends
+	appendsBlind                 // the same without reads. Other engines may then ignore the version in their checks
+)
+
+// kind returns the kind of a call. That of a transaction follows from its last run.
+func (c *call) kind() callKind {
+	switch {
+	case c.t == nil:
+		return byKeys
+	case len(c.t.tx.own.Removes) > 0:
+		return changesRows
+	case len(c.t.tx.reads) > 0:
+		return appendsAfter
+	}
+	return appendsBlind
+}
 
 // answered reports whether the call has its answer.
 func (c *call) answered() bool {
@@ -132,9 +155,6 @@ func (q *Queue) stay(c *call) answer {
 	}
 	ended := c.ctx.Done()
 	var leave <-chan time.Time
-	if c.isAppend() { // it can commit at once by itself, however long the groups before it take
-		leave = time.After(gather.LeaveDelay)
-	}
 	for {
 		select {
 		case <-c.done:
@@ -146,13 +166,9 @@ func (q *Queue) stay(c *call) answer {
 			ended = nil
 		case <-leave:
 		}
-		switch {
-		case !q.calls.Leave(c):
-			leave = time.After(gather.LeaveDelay) // its group has begun, but may put it back behind other groups
-		case c.ctx.Err() != nil:
+		if q.calls.Leave(c) {
 			return c.canceled()
-		default:
-			return goOn
 		}
+		leave = time.After(gather.LeaveDelay) // its group has begun, but may put it back behind other groups
 	}
 }

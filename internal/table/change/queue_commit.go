@@ -22,7 +22,7 @@ import (
 
 // commit commits a group.
 func (q *Queue) commit(group []*call) gather.Outcome[*call] {
-	defer q.target.reservations.beginCommit()()
+	defer q.target.reservations.beginCommit(false)()
 	began := time.Now()
 	answers, split := q.answers(group)
 	if split {
@@ -117,9 +117,7 @@ func (q *Queue) sortOut(calls []*call) (left []*call) {
 			c.reply(c.canceled())
 		case q.target.table.Life.Err() != nil:
 			c.reply(answer{err: conflict.ErrClosed})
-		case mayWait && c.isAppend() && q.target.reservations.anyGranted():
-			c.reply(goOn) // AdmitAppend decides whether it waits
-		case mayWait && !c.isAppend() && q.target.reservations.holdBack(c, c.request.writePrint):
+		case mayWait && q.target.reservations.holdBack(c, c.request.writePrint):
 			c.reply(answer{route: held})
 		default:
 			left = append(left, c)
@@ -156,7 +154,7 @@ func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split 
 func budgetOf(calls []*call) *retry.Budget {
 	best := calls[0]
 	for _, c := range calls {
-		if best.isAppend() || !c.isAppend() && c.budget.Used() < best.budget.Used() {
+		if c.budget.Used() < best.budget.Used() {
 			best = c
 		}
 	}
@@ -188,9 +186,6 @@ func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) 
 	for i, c := range calls {
 		requests[i] = c.request
 	}
-	if firstKeyed(requests) == nil {
-		return slices.Repeat([]answer{goOn}, len(calls)), nil
-	}
 	answers, err := mergeAll(ctx, t, requests)
 	if t.group.gaveWay { // the requests go on in smaller groups, and at last alone
 		for i, c := range calls {
@@ -198,13 +193,6 @@ func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) 
 			c.request.conflicts = append(c.request.conflicts, answers[i].Conflicts...)
 		}
 		return slices.Repeat([]answer{goOn}, len(calls)), err
-	}
-	for i, a := range answers {
-		// An append that fails for whatever reason is left to its caller, because it may have failed only for the
-		// merge.
-		if requests[i].kind == appendRows && a.err != nil && !errors.Is(a.err, conflict.ErrOutcomeUnknown) {
-			answers[i] = goOn
-		}
 	}
 	return answers, err
 }

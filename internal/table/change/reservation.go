@@ -28,7 +28,7 @@ type reservations struct {
 	mu       sync.Mutex
 	isClosed bool
 	line     []*reservation
-	commits  map[<-chan struct{}]bool // the queue's group and the appends in flight; each is closed at its end
+	commits  map[<-chan struct{}]bool // the groups and appends in flight, true for appends; each is closed at its end
 }
 
 // A reservation is the place of one call in the line.
@@ -52,6 +52,21 @@ func (s *reservations) insert(at int, f *footprint) *reservation {
 	r := &reservation{footprint: f, all: s, released: make(chan struct{})}
 	s.line = slices.Insert(s.line, at, r)
 	return r
+}
+
+// seize grants a reservation at once, and returns the appends that may have begun without knowing of it. It is for the
+// queue's own group, which can't wait in line: the calls before it may be waiting for the queue.
+func (s *reservations) seize(f *footprint) (r *reservation, appends []<-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r = s.insert(len(s.line), f)
+	r.granted = true
+	for ended, isAppend := range s.commits {
+		if isAppend {
+			appends = append(appends, ended)
+		}
+	}
+	return r, appends
 }
 
 // await waits until the reservation is granted, and no other call is still changing its rows. It returns early, without
@@ -154,11 +169,11 @@ func (s *reservations) close(life context.Context) {
 
 // beginCommit records that a group or an append is in flight, until end is called or it stalls. Otherwise a slow
 // function would spend its whole budget on waiting for a lost upload of other rows.
-func (s *reservations) beginCommit() (end func()) {
+func (s *reservations) beginCommit(isAppend bool) (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ended := make(chan struct{})
-	s.commits[ended] = true
+	s.commits[ended] = isAppend
 	forget := func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -171,13 +186,6 @@ func (s *reservations) beginCommit() (end func()) {
 			forget()
 		}
 	}
-}
-
-// anyGranted reports whether some rows are reserved.
-func (s *reservations) anyGranted() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.line, func(r *reservation) bool { return r.granted })
 }
 
 // holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes

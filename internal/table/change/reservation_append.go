@@ -13,15 +13,15 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
-// AdmitAppend waits until a blind append disturbs no function that has reserved its reads. Such appends ignore claims,
-// so nothing else keeps the function from starving. batches is nil for a stream. Unless AdmitAppend fails, the caller
-// commits, and then calls end.
+// AdmitAppend waits until a blind append disturbs no function or group that has reserved its reads. Such appends ignore
+// claims, so nothing else keeps that work from starving. batches is nil for a stream. Unless AdmitAppend fails, the
+// caller commits, and then calls end.
 func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (end func(), err error) {
 	reservations := q.target.reservations
 	c := q.newCall(ctx, Options{}, nil, &retry.Budget{})
 	writes := func(v *View) *footprint { return appendPrint(v, batches) }
 	for {
-		endCommit := reservations.beginCommit()
+		endCommit := reservations.beginCommit(true)
 		if !reservations.holdBack(c, writes) {
 			return func() {
 				endCommit()
@@ -35,6 +35,25 @@ func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (e
 			return nil, notCommitted(ctx)
 		}
 	}
+}
+
+// holdBackAppends reserves the keys of a group for one attempt, if the group has lost to a blind append. Appends commit
+// beside the queue, so a steady stream of them with the group's keys would win every time.
+func (x *execution) holdBackAppends(ctx context.Context) (release func()) {
+	toBlindAppend := func(c *conflict.Conflict) bool { return c.Winner.BlindAppend }
+	if x.group == nil || x.view == nil || !slices.ContainsFunc(x.result.Conflicts, toBlindAppend) {
+		return func() {}
+	}
+	reads := footprintOfReads(x.view, x.lastReads)
+	reads.lostToAppend = true
+	r, appends := x.reservations.seize(reads)
+	waiting, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for _, ended := range appends {
+		_ = x.reservations.wait(waiting, ended, x.budget) // if the wait fails, the attempt may only lose again
+	}
+	r.limitTo(x.group.preparing)
+	return r.release
 }
 
 // appendPrint returns the footprint of an append. It has the rows only if they are few.

@@ -198,7 +198,7 @@ func (tx *Tx) writeByKeys(ctx context.Context, r *request) (Result, error) {
 	return tx.write(ctx, edit, func(t Target) (Result, error) { return mergeAlone(ctx, t, r) })
 }
 
-// merged works out a request by a merge without files. The rows that have its keys enter the merge as an append before
+// merged works out a request by a merge without files. The rows that have its keys enter the merge as a member before
 // the request, so all options mean what they mean for rows of the table.
 func (tx *Tx) merged(ctx context.Context, r *request) (e overlay.Edit, counts Result, err error) {
 	if r.batch.NumRows() > maxTxRows || r.o.AddColumns || len(r.o.Actions) > 0 || r.o.Progress != nil {
@@ -239,7 +239,7 @@ func (m *merge) playOn(old []*overlay.Row, one *member) error {
 		if err != nil {
 			return err
 		}
-		before := &member{request: &request{kind: appendRows, batch: batch}, merge: m, stored: batch}
+		before := &member{request: &request{kind: existingRows, batch: batch}, merge: m, stored: batch}
 		if err := before.chooseRows(); err != nil {
 			return err
 		}

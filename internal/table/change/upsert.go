@@ -45,7 +45,7 @@ func DeleteKeys(ctx context.Context, t Target, keys arrow.RecordBatch, o Options
 // A request is one call that changes rows by their keys.
 type request struct {
 	kind  requestKind
-	o     UpsertOptions // an append has only Actions and Files
+	o     UpsertOptions
 	batch arrow.RecordBatch
 	small bool // it fits a group of a [Queue], so it polls the log beside its work instead of before it
 
@@ -57,7 +57,7 @@ type requestKind int
 const (
 	upsertRows requestKind = iota
 	deleteKeys
-	appendRows // only together with requests of the other kinds
+	existingRows // no call: the rows that a transaction has in memory, on which its request plays
 )
 
 func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
@@ -107,9 +107,9 @@ func mergeAlone(ctx context.Context, t Target, r *request) (Result, error) {
 	return answers[0].Result, answers[0].err
 }
 
-// mergeAll commits requests as one version, with the result of running them in order. At least one has keys, and those
-// that do have the same key columns and [Options]. A request whose rows don't fit the table fails alone. The error is
-// that of the commit as a whole, which is also in the answers.
+// mergeAll commits requests as one version, with the result of running them in order. They have the same key columns
+// and [Options]. A request whose rows don't fit the table fails alone. The error is that of the commit as a whole,
+// which is also in the answers.
 func mergeAll(ctx context.Context, t Target, requests []*request) (answers []answer, err error) {
 	var m *merge
 	defer func() {
@@ -119,7 +119,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 		}
 		m.release()
 	}()
-	first := firstKeyed(requests)
+	first := requests[0]
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
@@ -133,15 +133,9 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	if t.group != nil {
 		t.group.answersAfter = func(err error) []answer { return m.answers(len(requests), Result{}, err) }
 	}
-	result, err := x.run(ctx, x.attempt)
+	result, err := x.run(ctx, func(ctx context.Context) error {
+		defer x.holdBackAppends(ctx)()
+		return x.attempt(ctx)
+	})
 	return m.answers(len(requests), result, err), err
-}
-
-func firstKeyed(requests []*request) *request {
-	for _, r := range requests {
-		if r.kind != appendRows {
-			return r
-		}
-	}
-	return nil
 }

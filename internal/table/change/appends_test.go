@@ -1,0 +1,116 @@
+package change_test
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deltaskip/deltaskip"
+)
+
+// Spark's skipChangeCommits skips each version that removes a file. Invariant 6.
+func TestAppendedRowsShareNoVersionWithChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		d := newDistantTable(t, ways["vectors"], 30)
+		transact := func(f func(*deltaskip.Tx) error) (int64, error) {
+			result, err := d.Transact(ctx, f)
+			return result.Version, err
+		}
+		var mu sync.Mutex
+		appended := map[int64]bool{} // by version: whether it has to be a blind append
+		const kinds, callers, rounds = 6, 4, 5
+		together(t, kinds*callers, func(i int64) (err error) {
+			for round := int64(1); round <= rounds && err == nil; round++ {
+				fresh := batchOf(row{100*round + i, 0, 0})
+				var version int64
+				var appends, blind bool
+				switch i % kinds {
+				case 0:
+					_, err = d.Upsert(ctx, batchOf(row{i, 0, round}), "id")
+				case 1:
+					_, err = d.add(i, nothing)
+				case 2:
+					var committed deltaskip.Committed
+					committed, err = d.Append(ctx, fresh)
+					version, appends, blind = committed.Version, true, true
+				case 3:
+					version, err = transact(func(tx *deltaskip.Tx) error { return tx.Append(ctx, fresh) })
+					appends, blind = true, true
+				case 4:
+					version, err = transact(func(tx *deltaskip.Tx) error {
+						_, err := tx.Count(ctx, deltaskip.Where("id = -1"))
+						return errors.Join(err, tx.Append(ctx, fresh))
+					})
+					appends = true
+				case 5: // a rerun decides otherwise than the first run
+					runs := 0
+					version, err = transact(func(tx *deltaskip.Tx) error {
+						runs++
+						if appends = runs > 1; appends {
+							return tx.Append(ctx, fresh)
+						}
+						return add(ctx, tx, 29, nothing)
+					})
+				}
+				mu.Lock()
+				if appends {
+					appended[version] = appended[version] || blind
+				}
+				mu.Unlock()
+			}
+			return err
+		})
+		for version, blind := range appended {
+			commit := commitOf(t, d.store, version)
+			if flag := commit.Info.IsBlindAppend(); len(commit.Removes) > 0 || blind && (flag == nil || !*flag) {
+				t.Errorf("version %d has appended rows, %d removes, and %v", version, len(commit.Removes), commit.Info)
+			}
+		}
+		if versions := d.Head().Version; versions > kinds*callers*rounds/2 {
+			t.Errorf("the calls took %d versions, so few have shared one", versions)
+		}
+	})
+}
+
+func TestUpsertsAndAppendsOfOneKeyTakeTurns(t *testing.T) {
+	for _, numbered := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDistantTable(t, ways["vectors"], 2)
+			var done atomic.Bool
+			together(t, 4, func(i int64) error {
+				if i == 0 {
+					defer done.Store(true)
+					for range 10 {
+						result, err := d.Upsert(t.Context(), batchOf(row{1, 0, 0}), "id")
+						if err != nil {
+							return err
+						}
+						if result.Attempts > 2 {
+							t.Errorf("an upsert took %d attempts", result.Attempts)
+						}
+					}
+					return nil
+				}
+				n := int64(0)
+				for ; !done.Load(); n++ { // a commit is nearly always in flight
+					time.Sleep(time.Duration(i) * 17 * time.Millisecond)
+					var o deltaskip.AppendOptions
+					if numbered {
+						o.Actions = []deltaskip.Action{&deltaskip.Txn{AppID: string(rune('a' + i)), Version: n}}
+					}
+					if _, err := d.AppendWith(t.Context(), o, batchOf(row{1, i, n})); err != nil {
+						return err
+					}
+				}
+				if n < 5 {
+					t.Errorf("only %d appends got through beside 10 upserts", n)
+				}
+				return nil
+			})
+		})
+	}
+}
