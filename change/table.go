@@ -63,9 +63,13 @@ func (v versions) BeginChange(ctx context.Context, reads ...conflict.Read) (*con
 	return v.Table.Begin(ctx, reads...)
 }
 
-// FilesAt is only called by transactions, which have a VersionedTable.
+// FilesAt is called by transactions, which have a VersionedTable, and by an overwrite if others have committed.
 func (v versions) FilesAt(ctx context.Context, txn *conflict.Transaction, reads ...conflict.Read) ([]File, error) {
-	return v.Table.(VersionedTable).FilesAt(ctx, txn, reads...)
+	versioned, ok := v.Table.(VersionedTable)
+	if !ok {
+		return nil, errors.New("the table is no VersionedTable, so the files of an earlier version are unknown")
+	}
+	return versioned.FilesAt(ctx, txn, reads...)
 }
 
 func (v versions) Refresh(ctx context.Context) error {

@@ -297,7 +297,7 @@ func (b *bundle) write(ctx context.Context) (err error) {
 	if err := x.writeFiles(ctx, files); err != nil {
 		return err
 	}
-	if err := x.work.confirm(x.result); err != nil {
+	if err := x.work.confirm(x.result, files); err != nil {
 		return err
 	}
 	own := *txn // functions that take too long still read txn

@@ -25,7 +25,7 @@ import (
 )
 
 // Overwrite replaces rows of a table by those of a stream, in one commit. It reads the stream once. After a conflict,
-// it only looks for the rows to delete again.
+// it only looks for the rows to delete again. It fails if others have changed these rows since the call began.
 func Overwrite(
 	ctx context.Context, t Target, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (result Result, err error) {
@@ -50,10 +50,10 @@ func Overwrite(
 	}
 	defer func() {
 		w.rows.Finish(ctx, err)
-		if w.refusal != nil {
+		err = t.unlessResent(ctx, o.Actions, err) // the other writer may have been an earlier copy of this batch
+		if err == errNotConfirmed {
 			err = w.refusal
 		}
-		err = t.unlessResent(ctx, o.Actions, err)
 	}()
 	x := newExecution(t, Options{
 		Actions: o.Actions, Files: o.Files, Budget: o.Budget, Progress: o.Progress, UserMetadata: o.UserMetadata,
@@ -63,6 +63,8 @@ func Overwrite(
 		if err != nil {
 			return Work{}, err
 		}
+		w.checked = x.first
+		work.confirm = func(r Result, files []File) error { return w.confirm(ctx, x, r, files) }
 		return work, x.poll(ctx) // the stream may have taken hours
 	}
 	x.once = true // rows that an old definition refuses can't be read again
@@ -75,18 +77,35 @@ type overwrite struct {
 	where predicate.Expr // nil without o.Where
 	text  string         // of where, with the values of its parameters
 	rows  load.Load
-	// refusal is the error of o.Confirm. It is final, even if it is a conflict or an unknown outcome in another table.
+	// checked is the newest version in which the old rows are known to be the same as when the call began. It is nil in
+	// a transaction, which checks its reads when it commits.
+	checked *conflict.Transaction
+	// refusal is the error of o.Confirm, or the conflict with other writers. No new attempt can help, even if it is a
+	// conflict or an unknown outcome in another table.
 	refusal error
 }
 
 // errNotConfirmed stands for the refusal until Overwrite returns.
 var errNotConfirmed = errors.New("the overwrite was not confirmed")
 
-func (w *overwrite) confirm(r Result) error {
-	if w.o.Confirm == nil {
-		return nil
+// ErrNobodyAsked is for a Confirm that has no objection, but has shown the counts to nobody. The overwrite then goes on
+// as it would without Confirm.
+var ErrNobodyAsked = errors.New("nobody has confirmed the overwrite")
+
+// confirm decides whether an attempt may commit.
+func (w *overwrite) confirm(ctx context.Context, x *execution, r Result, files []File) error {
+	w.refusal = ErrNobodyAsked
+	if w.o.Confirm != nil {
+		w.refusal = w.o.Confirm(r)
 	}
-	if w.refusal = w.o.Confirm(r); w.refusal != nil {
+	if w.refusal == ErrNobodyAsked {
+		w.refusal = nil
+		if w.checked != nil {
+			w.refusal = x.checkSameRows(ctx, w.checked, x.work.Reads[0], files)
+			w.checked = x.view.Txn // so a later attempt compares only what is new
+		}
+	}
+	if w.refusal != nil {
 		return errNotConfirmed
 	}
 	return nil
@@ -155,7 +174,7 @@ func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
 	work.Parameters = parameters
 	work.Metrics = nil
 	work.Actions = w.rows.Actions()
-	work.loaded, work.confirm = insertedFiles{files: w.rows.Adds, rows: w.rows.Rows}, w.confirm
+	work.loaded = insertedFiles{files: w.rows.Adds, rows: w.rows.Rows}
 	work.allMetrics = func(usual map[string]int64, r *Result) map[string]int64 {
 		m := writeMetrics(usual, r)
 		m["numRemovedFiles"], m["numRemovedBytes"] = usual["numRemovedFiles"], usual["numRemovedBytes"]

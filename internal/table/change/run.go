@@ -71,6 +71,8 @@ type execution struct {
 	searching time.Duration // the time that searching files took
 	small     bool          // doing the work twice costs less than a round trip
 	once      bool          // the work can't be done again after an error, so it must begin on the newest version
+
+	first *conflict.Transaction // the newest version when the call began; nil unless once is set, and in a sandbox
 }
 
 // execute is like [Run]. It calls plan for the work, and again whenever the table's definition has changed.
@@ -125,8 +127,9 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	answer := x.table.Do(ctx, func(c *live.Call) error {
 		x.call = c
 		if x.once {
-			if err := c.Poll(ctx); err != nil {
-				return err
+			var failed error
+			if x.first, failed = x.beginNewest(ctx); failed != nil {
+				return failed
 			}
 		}
 		if err != nil { // this is the second run, and the first may have stopped anywhere
@@ -192,7 +195,7 @@ func (x *execution) attempt(ctx context.Context) error {
 		return nil
 	}
 	if x.work.confirm != nil {
-		if err := guard.Call(func() error { return x.work.confirm(x.result) }); err != nil {
+		if err := guard.Call(func() error { return x.work.confirm(x.result, files) }); err != nil {
 			return err
 		}
 	}

@@ -117,7 +117,7 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Row
 
 // confirm refuses to commit unless as many rows were marked as the transactions have removed. That can only fail if
 // statistics are wrong, if files have changed in place, or if a checkpoint has respelled their paths.
-func (e *effect) confirm(r Result) error {
+func (e *effect) confirm(r Result, _ []File) error {
 	if r.RowsDeleted == int64(len(e.removed)) {
 		return nil
 	}

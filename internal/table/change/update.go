@@ -37,12 +37,16 @@ func Updating(
 	where conflict.Read, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options, confirm func(Result) error,
 ) Work {
 	u := &update{where, set, o.Files, semaphore.NewWeighted(1)}
-	return Work{
+	w := Work{
 		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
 
-		update: u, keepsRowIDs: true, callsMatching: true, takesMatches: true, confirm: confirm,
+		update: u, keepsRowIDs: true, callsMatching: true, takesMatches: true,
 	}
+	if confirm != nil {
+		w.confirm = func(r Result, _ []File) error { return confirm(r) }
+	}
+	return w
 }
 
 var errNoFunction = errors.New("an update needs a function that changes the rows")

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
@@ -33,7 +35,8 @@ func (a *app) overwriteCommand() *cobra.Command {
 		Short: "Replace all rows, or those that match a predicate",
 		Long: `overwrite replaces rows of a table with those of the input, in one commit: readers see the old rows
 or the new ones. It counts the old rows, shows a few, and asks first. If others change them by the
-time you answer, it asks again. Scripts add --yes.
+time you answer, it asks again. Scripts add --yes. With it, the command fails if others change the
+old rows while it runs.
 
 Without --where, it replaces all rows, including those of partitions that the input lacks.`,
 		Example: `  deltaskip overwrite ./prices prices.csv
@@ -87,11 +90,26 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 			return fmt.Errorf("%s: table property %s is true, so no row may be replaced", l.name, property.AppendOnly)
 		}
 	}
-	if err := l.prepare(ctx, parse); err != nil {
-		return err
+	prepare := sync.OnceValue(func() error {
+		if err := l.prepare(ctx, parse); err != nil {
+			return err
+		}
+		return l.checkRelated()
+	})
+	// Preparing may read the whole input. If it can, it waits until the overwrite has begun, because only then do the
+	// commits of other writers count as conflicts.
+	isNew := l.table == nil
+	if isNew || l.DryRun {
+		if err := prepare(); err != nil {
+			return err
+		}
 	}
-	if err := l.checkRelated(); err != nil {
-		return err
+	rows := func(yield func(arrow.RecordBatch, error) bool) {
+		if err := prepare(); err != nil {
+			yield(nil, sourceError{err})
+			return
+		}
+		l.rows(ctx, "written")(yield)
 	}
 	if l.DryRun {
 		return f.try(ctx, l, cmp.Or(where, "true"))
@@ -100,9 +118,15 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 	done, err := l.table.Overwrite(ctx, live.OverwriteOptions{
 		Where: where, AddColumns: l.addColumns, UserMetadata: l.userMetadata,
 		Confirm: func(planned live.ChangeResult) error {
-			if err := f.checkEmpty(planned.RowsDeleted, planned.RowsInserted); err != nil || l.Yes ||
-				planned.RowsDeleted == 0 {
+			if err := f.checkEmpty(planned.RowsDeleted, planned.RowsInserted); err != nil {
 				return err
+			}
+			if l.Yes && isNew && planned.RowsDeleted > 0 {
+				return fmt.Errorf("another writer has created the table meanwhile, and added %s: "+
+					"to replace all rows, run the command again", base.Count(planned.RowsDeleted, "row"))
+			}
+			if l.Yes || planned.RowsDeleted == 0 {
+				return change.ErrNobodyAsked
 			}
 			if asked {
 				l.Note("Nothing was replaced yet: another writer has changed the table.")
@@ -115,7 +139,7 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 			return l.Confirm(ctx, fmt.Sprintf("Replace %d of %s with %s?",
 				planned.RowsDeleted, total, base.Count(planned.RowsInserted, "new row")))
 		},
-	}, l.rows(ctx, "written"))
+	}, rows)
 	if err != nil {
 		return l.explain(err, l.input.Before())
 	}

@@ -1,0 +1,222 @@
+package change
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// The stream of an overwrite may come from a scan of the same table, and it can't be read again. So the rows that the
+// overwrite replaces must still be those of the version at which the call began (invariant 12).
+//
+// The log can't decide that. A compaction may carry a new row, and without deletion vectors, a change of other rows
+// copies ours to a new file. So the check compares rows, but only in the files in which the two versions differ:
+//
+//	parts of files that only one version has ──► their rows that match ──► same number? ──► same values?
+
+// A changedRowsError says that other writers have changed the rows of an overwrite. Its conflict names the version in
+// which the overwrite found that out.
+type changedRowsError struct {
+	conflict *conflict.Conflict
+	since    int64
+	doubt    error // why the rows couldn't be compared; nil if they differ
+}
+
+func (e *changedRowsError) Error() string {
+	what := "have changed rows that the overwrite would replace"
+	if e.doubt != nil {
+		what = fmt.Sprintf("may %s (%s)", what, errtext.Cause(e.doubt))
+	}
+	return fmt.Sprintf("conflict: other writers %s, between versions %d and %d. Nothing was written: "+
+		"run the overwrite again, with rows that are up to date", what, e.since, e.conflict.Winner.Version)
+}
+
+func (e *changedRowsError) Unwrap() error { return e.conflict }
+
+// checkSameRows returns an error unless a read has the same rows in an older version as in that of the execution's
+// view, where it has the given files. In doubt, the rows have changed.
+func (x *execution) checkSameRows(
+	ctx context.Context, old *conflict.Transaction, read conflict.Read, files []File,
+) error {
+	kind, err := x.compareRows(ctx, old, read, files)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return notCommitted(ctx)
+	case err != nil:
+		kind = conflict.ConcurrentWrite
+	case kind == 0:
+		return nil
+	}
+	return &changedRowsError{conflict: rowConflict(kind, x.view.Txn.ReadVersion), since: old.ReadVersion, doubt: err}
+}
+
+// compareRows returns the kind of the conflict for checkSameRows, or 0 if there is none.
+func (x *execution) compareRows(
+	ctx context.Context, old *conflict.Transaction, read conflict.Read, files []File,
+) (conflict.Kind, error) {
+	v := x.view
+	switch {
+	case old.Metadata.ID != v.Txn.Metadata.ID:
+		return 0, errors.New("another table has taken the place of this one")
+	case old.ReadVersion == v.Txn.ReadVersion:
+		return 0, nil
+	}
+	then := *v.Txn // the read has the names of the newer definition
+	then.ReadVersion = old.ReadVersion
+	before, err := x.table.FilesFor(ctx, &then, &live.Need{}, read)
+	if err != nil {
+		return 0, err
+	}
+	gone, goneRows, err := x.rowsOnlyIn(ctx, read, before, files)
+	if err != nil {
+		return 0, err
+	}
+	come, comeRows, err := x.rowsOnlyIn(ctx, read, files, before)
+	switch {
+	case err != nil:
+		return 0, err
+	case comeRows > goneRows:
+		return conflict.ConcurrentAppend, nil
+	case comeRows < goneRows:
+		return conflict.ConcurrentDeleteRead, nil
+	case comeRows == 0:
+		return 0, nil
+	}
+	seed := maphash.MakeSeed()
+	goneSum, err := x.sumOfHashes(ctx, seed, gone)
+	if err != nil {
+		return 0, err
+	}
+	comeSum, err := x.sumOfHashes(ctx, seed, come)
+	if err != nil || comeSum == goneSum {
+		return 0, err
+	}
+	return conflict.ConcurrentDeleteRead, nil
+}
+
+// rowsOnlyIn returns the rows that match a read, and are live in one list of files but not in another.
+func (x *execution) rowsOnlyIn(
+	ctx context.Context, read conflict.Read, own, other []File,
+) (matching []*filePart, rows int64, err error) {
+	v := x.view
+	where, err := v.compile(read)
+	if err != nil {
+		return nil, 0, err
+	}
+	parts, err := v.partsOnlyIn(ctx, own, other)
+	if err != nil {
+		return nil, 0, err
+	}
+	for i := range parts {
+		matching = append(matching, &parts[i])
+	}
+	little := func(*filePart) int64 { return littleBytes }
+	err = eachInBudget(ctx, x, matching, little, func(ctx context.Context, p *filePart) error {
+		marks, err := v.searchRows(ctx, where, File{Add: p.Add})
+		if p.among != nil {
+			marks.Rows = marks.Rows.AndNot(marks.Rows.AndNot(p.among))
+		}
+		p.among = marks.Rows
+		return err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	matching = slices.DeleteFunc(matching, func(p *filePart) bool { return p.among.Cardinality() == 0 })
+	for _, p := range matching {
+		rows += p.among.Cardinality()
+	}
+	return matching, rows, nil
+}
+
+// sumOfHashes returns a fingerprint of some rows that doesn't depend on their order, and takes no memory for them.
+func (x *execution) sumOfHashes(ctx context.Context, seed maphash.Seed, parts []*filePart) (uint64, error) {
+	v := x.view
+	for _, f := range v.Schema.Fields {
+		if f.Type.Kind != schema.Void && !v.Files.ArrowSchema().HasField(f.Name) {
+			return 0, fmt.Errorf("column %s can't be compared, because Arrow lacks its type", schema.QuoteName(f.Name))
+		}
+	}
+	var sum atomic.Uint64
+	size := func(p *filePart) int64 { return p.Size }
+	err := eachInBudget(ctx, x, parts, size, func(ctx context.Context, p *filePart) error {
+		source, leave, err := v.enterReading(ctx, p.Add)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		o := datafile.ReadOptions{Allocator: x.o.Files.Allocator, Among: p.among, Zone: v.Zone}
+		var text []byte
+		for batch, err := range v.Files.Read(ctx, source, p.Add, o) {
+			if err != nil {
+				return err
+			}
+			for row := range int(batch.NumRows()) {
+				text = text[:0]
+				for _, column := range batch.Columns() {
+					text = appendValue(text, column, row)
+				}
+				sum.Add(maphash.Bytes(seed, text))
+			}
+		}
+		return nil
+	})
+	return sum.Load(), err
+}
+
+// appendValue appends bytes that identify entry i of an array in the stored form, among the values of its type.
+func appendValue(dst []byte, a arrow.Array, i int) []byte {
+	if a.IsNull(i) {
+		return append(dst, 0)
+	}
+	dst = append(dst, 1)
+	switch a := a.(type) {
+	case *array.Boolean:
+		return append(dst, a.ValueStr(i)...)
+	case *array.Float32:
+		return appendFloat(dst, float64(a.Value(i)))
+	case *array.Float64:
+		return appendFloat(dst, a.Value(i))
+	case *array.String:
+		return append(binary.AppendVarint(dst, int64(a.ValueLen(i))), a.Value(i)...)
+	case *array.Binary:
+		return append(binary.AppendVarint(dst, int64(a.ValueLen(i))), a.Value(i)...)
+	case *array.Struct:
+		for f := range a.NumField() {
+			dst = appendValue(dst, a.Field(f), i)
+		}
+		return dst
+	case array.ListLike:
+		from, to := a.ValueOffsets(i)
+		dst = binary.AppendVarint(dst, to-from)
+		for element := from; element < to; element++ {
+			dst = appendValue(dst, a.ListValues(), int(element))
+		}
+		return dst
+	}
+	width := a.DataType().(arrow.FixedWidthDataType).Bytes()
+	start := (a.Data().Offset() + i) * width
+	return append(dst, a.Data().Buffers()[1].Bytes()[start:start+width]...)
+}
+
+// appendFloat appends the bits of a number. All NaNs are the same, because other engines don't keep their bits.
+func appendFloat(dst []byte, v float64) []byte {
+	if math.IsNaN(v) {
+		v = math.NaN()
+	}
+	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v))
+}
