@@ -66,8 +66,9 @@ func (t *Table) UpdateWith(
 //
 //	result, err := table.Overwrite(ctx, deltaskip.OverwriteOptions{Where: "day = ?", Args: []any{day}}, batches)
 //
-// The overwrite takes effect when it commits, so it also replaces rows that others wrote while the stream was read.
-// Otherwise it handles conflicts and errors like [Table.DeleteWith].
+// If others add, change or delete rows that it replaces after the call has begun, the error matches [ErrConflict], and
+// nothing is written. Compactions and changes of other rows don't count. To replace such rows, too, set a Confirm that
+// accepts them. Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
 func (t *Table) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (ChangeResult, error) {
@@ -95,6 +96,9 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // replaced row counts as updated: it keeps its row id, and change data has it before and after. Files with these keys
 // are found by statistics. If the table declares its key (property deltaskip.keys), only the pages that may have the
 // keys are read. Otherwise the keys of these files are read once, and stay in memory within [Options].MaxCacheBytes.
+//
+// If the batch lacks a column, or a field of a struct, and a replaced row would lose a value there, the error is a
+// [*RowError]. Set Partial to keep the values of such columns, or EraseMissing to erase them.
 //
 // Small upserts and deletes by keys that wait at the same time become one version, with the result of running them in
 // order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than 10,000 rows

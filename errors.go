@@ -54,7 +54,7 @@ type Conflict = conflict.Conflict
 //	Err     error   why the outcome is unknown
 type OutcomeUnknownError = conflict.OutcomeUnknownError
 
-// A RowError names a value that doesn't fit the table.
+// A RowError names a value that doesn't fit the table, or one that an upsert would erase.
 //
 //	Row    int64   position in its batch, from 0; -1 if the error is about all rows
 //	Column string  empty if the error is about all columns

@@ -56,6 +56,7 @@ type ChangeOptions = params.Options
 //	InsertOnly     bool      only insert the keys that the table lacks
 //	UpdateOnly     bool      only replace the keys that the table has
 //	Partial        bool      change only the columns that the batch has
+//	EraseMissing   bool      let replaced rows lose the values of columns and fields that the batch lacks
 //	Unchanged      string    column that lists, for each row, the columns that keep their values
 //	AddColumns     bool      add the columns that the table lacks
 //	Actions        []Action  committed with the rows, such as a Txn
@@ -68,7 +69,7 @@ type UpsertOptions = params.UpsertOptions
 //	Args       []any                     values of its parameters (?)
 //	Partitions bool                      only the partitions that the new rows have
 //	AddColumns bool                      add the columns that the table lacks
-//	Confirm    func(ChangeResult) error  may reject the commit
+//	Confirm    func(ChangeResult) error  may reject the commit, or accept that it replaces rows of other writers
 //	Actions, Files, Budget, Progress     as in ChangeOptions
 //	UserMetadata                         as in ChangeOptions
 type OverwriteOptions = params.OverwriteOptions

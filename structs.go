@@ -157,8 +157,8 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 	return committed, err
 }
 
-// UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so a column that T
-// lacks gets NULL or its default.
+// UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so it fails if a
+// replaced row would lose a value in a column that T lacks.
 func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) (ChangeResult, error) {
 	return UpsertRowsWith(ctx, t, UpsertOptions{Keys: keys}, rows)
 }

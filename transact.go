@@ -102,7 +102,8 @@ func (tx *Tx) Update(
 }
 
 // Overwrite is like [Table.Overwrite]. The stream may be a scan of the transaction. Any other stream has to be made
-// again for each call of the transaction's function.
+// again for each call of the transaction's function. If others change the replaced rows, the function is called again,
+// and the overwrite then replaces their rows.
 func (tx *Tx) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (ChangeResult, error) {

@@ -68,6 +68,9 @@ func (a *attempt) write(ctx context.Context, b *batch, txns []deltaskip.Action) 
 		OrderBy:   orderColumn,
 		Deleted:   deletedColumn,
 		Unchanged: unchangedColumn,
+		// A message is a whole row, so a column that it lacks gets NULL or its default. That doesn't hold for a column
+		// that is newer than the attempt. The table then refuses to erase it, and the next attempt decodes it.
+		EraseMissing: a.lacksDefault(rows),
 	}
 	if a.mirror.hasPositions {
 		o.OrderBy = positionColumn
@@ -78,6 +81,13 @@ func (a *attempt) write(ctx context.Context, b *batch, txns []deltaskip.Action) 
 		a.checkCounts(result, b.extras)
 	}
 	return err
+}
+
+// lacksDefault reports whether rows leave out a column, so that the table computes its default.
+func (a *attempt) lacksDefault(rows arrow.RecordBatch) bool {
+	return slices.ContainsFunc(a.columns, func(f arrow.Field) bool {
+		return f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 && !rows.Schema().HasField(f.Name)
+	})
 }
 
 // checkPartitionValues warns if no row of a batch has a value in a partition column.

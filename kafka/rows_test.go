@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/kafka/internal/feed"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 func TestCreatesTableWithKafkaColumnsAndDate(t *testing.T) {
@@ -402,6 +404,46 @@ func TestTheFirstRowOfANewBatchIsItsOldest(t *testing.T) {
 	r.send(`{"id":1,"v":"a","site":"x"}`, `{"id":2,"v":"b","site":"x"}`, `{"id":3,"v":"old"}`, `{"id":3,"v":"new"}`)
 	r.drain()
 	expect(t, rowsOf(t, r.table, "id", "v"), `{"id":1,"v":"a"}`, `{"id":2,"v":"b"}`, `{"id":3,"v":"new"}`)
+}
+
+func TestAMessageReplacesTheWholeRow(t *testing.T) {
+	r := newRig(t, 1)
+	r.Keys = []string{"id"}
+	fields := columns("id bigint, v string, site string").Fields()
+	fields[2].Metadata = arrow.MetadataFrom(map[string]string{"CURRENT_DEFAULT": "'none'"})
+	r.Schema = arrow.NewSchema(fields, nil)
+	r.Properties = map[string]string{"delta.feature.allowColumnDefaults": "supported"}
+	r.send(`{"id":1,"v":"a","site":"x"}`, `{"id":2,"v":"b","site":"x"}`)
+	r.drain()
+	r.send(`{"id":1,"site":"y"}`, `{"id":2,"v":"c"}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"v":null,"site":"y"}`, `{"id":2,"v":"c","site":"none"}`)
+}
+
+func TestAMessageFillsAColumnThatIsAddedBeforeItsCommit(t *testing.T) {
+	r := newRig(t, 1)
+	r.Keys = []string{"id"}
+	r.Schema = columns("id bigint, v string")
+	r.NewFields = kafka.Ignore
+	r.send(`{"id":1,"v":"a"}`)
+	r.drain()
+	other := open(t, r.table)
+	var backfill sync.Once
+	r.Table = storetest.Faulty(r.table, func(c storetest.Call) storetest.Fault {
+		if strings.HasPrefix(c.Name, "part-") && (c.Op == storetest.Put || c.Op == storetest.PutIfAbsent) {
+			backfill.Do(func() {
+				o := deltaskip.UpsertOptions{Keys: r.Keys, Partial: true, AddColumns: true}
+				must(deltaskip.UpsertRowsWith(t.Context(), other, o, []struct {
+					ID   int64
+					Site *string
+				}{{1, new("old")}}))
+			})
+		}
+		return nil
+	})
+	r.send(`{"id":1,"v":"b","site":"new"}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"v":"b","site":"new"}`)
 }
 
 func TestIntervalBelowThatOfTheTable(t *testing.T) {

@@ -65,6 +65,10 @@ type UpsertOptions struct {
 	// NULL or the default. Generated columns follow their sources. Identity columns keep their values even without
 	// Partial, unless the batch has one that isn't NULL.
 	Partial bool
+	// EraseMissing lets a replaced row lose its values in the columns and the fields of structs that the batch lacks.
+	// They get NULL or their default. Without it, such a row is an error, unless it loses nothing. Partial still keeps
+	// the columns that the batch lacks, but it never keeps a single field.
+	EraseMissing bool
 	// Unchanged is a column of the batch with a list of strings. For each row, it names the columns that keep their
 	// values, as with Partial. Rows with the same key apply one after the other, in the order of OrderBy. A row that
 	// replaces none is inserted as it is. The column isn't written.
@@ -90,7 +94,9 @@ type OverwriteOptions struct {
 	// AddColumns adds the columns that the batches have and the table lacks. Otherwise such columns are an error.
 	AddColumns bool
 	// Confirm is called before the commit, with the rows and files that it would delete and add. If Confirm returns an
-	// error, nothing is written. If others change these rows before the commit, it is called again. It may be nil.
+	// error, nothing is written. If others change these rows before the commit, it is called again. If it returns nil,
+	// the overwrite also replaces the rows that others have written since the call began. Without Confirm, such rows
+	// are a conflict.
 	Confirm func(Result) error
 
 	// The rest is as in [Options].

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -166,6 +167,33 @@ func TestUpsert(t *testing.T) {
 	s.has("id,name,age 2,bo, 3,cy, 4,di, 5,ed,50 9,new,")
 }
 
+func TestUpsertErasesOnlyWhatItIsTold(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl": `{"id":1,"s":{"a":1,"b":2},"l":[{"a":1,"b":2}],"m":{"k":{"a":1,"b":2}}}` + "\n" +
+			`{"id":2,"s":{"a":1}}`,
+		"struct.jsonl": `{"id":1,"s":{"A":3}}`, "struct.csv": "id,s\n1,\"{\"\"a\"\":3}\"\n",
+		"list.jsonl": `{"id":1,"l":[{"a":3}]}`, "map.jsonl": `{"id":1,"m":{"k":{"a":3}}}`,
+		"pairs.jsonl":    `{"id":1,"m":[["k",{"a":3}]]}`,
+		"harmless.jsonl": `{"id":2,"s":{"a":3}}` + "\n" + `{"id":3,"s":{"a":3}}`,
+		"nulls.jsonl":    `{"id":1,"s":{"a":3,"b":null},"l":null}`, "ids.csv": "id\n1\n",
+	})
+	s.run("append t old.jsonl --create --schema 'm map<string,struct<a:bigint,b:bigint>>'", exitDone)
+	for input, lost := range map[string]string{
+		"struct.jsonl": "s.b", "struct.csv": "s.b", "list.jsonl": "l.element.b", "map.jsonl": "m.value.b",
+		"pairs.jsonl": "m.value.b",
+	} {
+		for _, flag := range []string{"", "--ignore-extra", "--dry-run"} {
+			s.run("upsert t --key id --partial "+input+" "+flag, exitError, "the input lacks "+lost, "--partial=false")
+		}
+	}
+	s.run("upsert t --key id harmless.jsonl", exitDone, "inserted 1 row, updated 1")
+	s.run("upsert t --key id nulls.jsonl", exitError, "row 1", "the input lacks m", "add --partial to keep")
+	s.run("upsert t --key id nulls.jsonl --partial", exitDone)
+	s.run("read t --where 'id = 1' --format jsonl", exitDone, `"s":{"a":3`, `"m":{"k":{"a":1,"b":2}}`)
+	s.run("upsert t --key id ids.csv --partial=false", exitDone)
+	s.run("read t --where 's IS NULL AND m IS NULL' --count", exitDone, "1")
+}
+
 func TestDeclaringAKey(t *testing.T) {
 	s := newSandbox(t, people)
 	s.run("append t a.csv --declare-key id", exitUsage, "add --create")
@@ -245,6 +273,28 @@ func TestOverwrite(t *testing.T) {
 	s.has("id,name")
 	s.run("alter t --set delta.appendOnly=true", exitDone)
 	s.run("overwrite t a.csv --dry-run", exitError, "delta.appendOnly")
+}
+
+func TestYesAcceptsNoRowsOfOtherWriters(t *testing.T) {
+	for _, flag := range []string{"", "--add-columns", "--create"} {
+		s := newSandbox(t, people)
+		if flag != "--create" {
+			s.run("append t header.csv --create --schema 'id bigint'", exitDone)
+		}
+		in := pipeIn(t)
+		var feeding sync.WaitGroup
+		feeding.Go(func() {
+			defer in.Close()
+			// A pipe holds less than this, so the command is reading its input when the write returns.
+			if _, err := io.WriteString(in, "id,name\n"+strings.Repeat("7,x\n", 1<<19)); err != nil {
+				t.Error(err)
+			}
+			s.run("append t b.jsonl --create", exitDone)
+		})
+		s.run("overwrite t --yes "+flag, exitError, "other writer", "again")
+		feeding.Wait()
+		s.has("id,name 3,cy 4,di")
+	}
 }
 
 func TestRestore(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 type columns struct {
 	o     *Options
 	known names
+	uses  fieldUses
 	list  []*column
 	found map[string]*column   // by key
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
@@ -107,6 +108,7 @@ func (c *columns) addAll(fields []arrow.Field) error {
 			return fmt.Errorf("it has the column %.60q twice", f.Name)
 		}
 		seen[found] = true
+		delete(c.uses, key(f.Name)) // text has to get the same type as this source
 	}
 	return nil
 }

@@ -226,13 +226,15 @@ func (d *csvDecoder) describe(c *columns) error {
 	d.noteMissingHeader(c.known)
 	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
+	uses := make([]*fieldUse, len(d.header))
 	open := false
 	for i, name := range d.header {
 		if name == "" {
 			continue
 		}
 		guesses[i] = c.addText(name).guess
-		open = open || guesses[i] != nil
+		uses[i] = c.uses[key(name)]
+		open = open || guesses[i] != nil || uses[i] != nil
 	}
 	if !open {
 		return nil
@@ -246,21 +248,22 @@ func (d *csvDecoder) describe(c *columns) error {
 			}
 		}
 		rows := d.decoderOf(b)
-		err := rows.see(own)
+		err := rows.see(own, uses)
 		return part{settle: func() error {
 			if err := cmp.Or(err, c.count(rows.seenBytes)); err != nil {
 				return err
 			}
 			if !addGuesses(guesses, own) {
-				_ = d.decoderOf(b).see(guesses) // it has succeeded once
+				_ = d.decoderOf(b).see(guesses, uses) // it has succeeded once
 			}
 			return d.addTotals(rows, b)
 		}}
 	}, nil)
 }
 
-// see adds all rows to the guesses, which are parallel to the header and may be nil. Notes come when the rows are read.
-func (d *csvDecoder) see(guesses []*guess) error {
+// see adds all rows to the guesses and the uses, which are parallel to the header and may be nil. Notes come when the
+// rows are read.
+func (d *csvDecoder) see(guesses []*guess, uses []*fieldUse) error {
 	dialects := make([]*dialect, len(guesses))
 	for i := range dialects {
 		dialects[i] = d.dialectOf(i)
@@ -272,6 +275,9 @@ func (d *csvDecoder) see(guesses []*guess) error {
 		}
 		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
 		for i, g := range guesses {
+			if uses[i] != nil {
+				uses[i].see([]byte(d.fields[i].text))
+			}
 			if g == nil {
 				continue
 			}

@@ -215,7 +215,7 @@ func (d *jsonDecoder) describe(c *columns) error {
 	if err != nil {
 		return err
 	}
-	keys := &keyCounter{counts: map[string]*int{}}
+	keys := &keyCounter{counts: map[string]*int{}, uses: c.uses}
 	sizes := &sizeWatcher{builder: b, columns: c}
 	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
 		adviseVariant(err, c.known)
@@ -269,7 +269,8 @@ type keyCounter struct {
 	names  []string
 	counts map[string]*int
 	rows   int
-	rest   []byte // the start of the next line
+	rest   []byte    // the start of the next line
+	uses   fieldUses // are told of the values of their columns; may be nil
 }
 
 // Write implements [io.Writer].
@@ -300,12 +301,12 @@ func (k *keyCounter) countLine(line []byte) {
 			if end < 0 {
 				return
 			}
-			if depth == 1 && jsonscan.At(line, jsonscan.Space(line, end)) == ':' {
-				name := line[i+1 : end-1]
-				if !plain {
-					name, _ = jsonscan.Unescape(nil, slices.Clip(name))
-				}
+			if colon := jsonscan.Space(line, end); depth == 1 && jsonscan.At(line, colon) == ':' {
+				name := unquoted(line[i:end], plain)
 				k.count(name)
+				if len(k.uses) > 0 {
+					k.uses[key(string(name))].see(line[colon+1:])
+				}
 			}
 			i = end - 1
 		}

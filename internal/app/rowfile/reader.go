@@ -55,7 +55,8 @@ type Reader struct {
 	last   int64 // rows in the last batch
 	keep   bool  // the sources will be read again
 
-	unclear error // see Unclear
+	unclear error     // see Unclear
+	uses    fieldUses // as Columns has found them
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -100,6 +101,8 @@ type decoder interface {
 func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schema, error) {
 	r.Keep()
 	c := &columns{known: namesOf(known), found: map[string]*column{}, o: &r.o}
+	c.uses = usesOf(c.known)
+	r.uses = c.uses
 	for i, in := range r.inputs {
 		err := in.read(ctx, true, func(d decoder) error { return d.describe(c) })
 		if err == nil && in.spool != nil && i < len(r.inputs)-1 { // the writer of this pipe may write the next one, too

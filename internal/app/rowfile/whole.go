@@ -20,6 +20,7 @@ import (
 // counted at first, and are read again if they fit. Whole implies Keep.
 func (r *Reader) Whole(ctx context.Context, s *arrow.Schema) (arrow.RecordBatch, error) {
 	r.Keep()
+	s = r.uses.narrow(s)
 	w := &whole{r: r}
 	defer w.drop()
 	kept, err := w.read(ctx, s, cmp.Or(r.o.MaxUpsertBytes, math.MaxInt64)/4)

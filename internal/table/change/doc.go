@@ -23,6 +23,7 @@
 //	                              table's definition changes
 //	run.go      attempt           one attempt: begin, search, write, commit
 //	            merge.find        the old rows with the keys (merge_find.go, package internal/engine/keys)
+//	            merge.checkLoss   they must lose no value that the batch says nothing about (merge_missing.go)
 //	            merge.settle      the new rows that are left (merge_play.go)
 //	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
 //	edit.go     editFile          a file is marked, rewritten or removed
@@ -33,7 +34,8 @@
 // The group's transaction passes through the committer's queue, where it meets appends and compactions. It doesn't
 // linger there. With a single queue, those would have to wait for searches, and for the reruns of transactions.
 //
-// An overwrite (overwrite.go) is a delete whose new rows were written before.
+// An overwrite (overwrite.go) is a delete whose new rows were written before. It fails if others have changed the old
+// rows meanwhile (overwrite_changes.go).
 //
 // # Transactions
 //
@@ -100,4 +102,6 @@
 //  10. False statistics in the log can hide rows from a change, but don't make it take others. Only a file, or its
 //     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it can't be read.
 //     A lost deletion vector doesn't make its data file unreadable. Such a file can only go whole.
+//  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing.
+//  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.
 package change

@@ -38,6 +38,11 @@ type member struct {
 	// stored form. It has a flag for each row of the batch, or nil for all rows. Unless it is empty, stored has drafts.
 	inherited map[int][]bool
 	computed  []int // the generated columns that the drafts lack
+
+	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
+	gaps       []gap
+	opaque     []string      // the columns whose types Arrow lacks, quoted
+	lastDelete map[int32]int // by key: the newest row of the batch that deletes it
 }
 
 // admit checks the request, adds its keys to those of the merge, and converts its rows.
@@ -59,6 +64,8 @@ func (m *member) admit() error {
 	if err := m.findInherited(given); err != nil {
 		return err
 	}
+	m.findMissing(given.Schema())
+	m.findLastDeletes()
 	if err := m.chooseRows(); err != nil {
 		return err
 	}

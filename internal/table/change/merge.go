@@ -50,6 +50,7 @@ type merge struct {
 	rows      arrow.RecordBatch // the stored rows of all members, in order; nil if there are none
 	compared  []string          // columns by which steps decide whether a row stays
 	inherited []string          // columns whose values new rows take from the rows that they replace
+	guarded   []string          // columns in which a replaced row may have a value that would be erased
 	growth    []action.Action   // that add columns to the table
 
 	mu      sync.Mutex              // guards found, and owned during the search
@@ -120,7 +121,8 @@ func (m *merge) prepare(requests []*request) error {
 		Rows: rows.Options{Allocator: m.mem, Zone: m.view.Zone, Limits: m.view.Source.Limits},
 	}
 	o.AwaitsOpens = true
-	o.ReadsRows = len(m.compared)+len(m.inherited) > 0 || m.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
+	o.ReadsRows = len(m.compared)+len(m.inherited)+len(m.guarded) > 0 ||
+		m.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
 	m.search = keys.NewSearch(m.keys, o)
 	return m.joinRows()
 }
@@ -191,6 +193,7 @@ func (m *merge) chainSteps() error {
 		}
 		m.noteCompared(one)
 		m.noteInherited(one)
+		m.noteGuarded(one)
 	}
 	m.firstStep = slices.Repeat([]int32{noStep}, m.keys.Len())
 	for i := len(m.steps) - 1; i >= 0; i-- {

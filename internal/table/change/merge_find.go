@@ -37,7 +37,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	for i, match := range matches {
 		old[i].Match = match
 	}
-	if len(old) > 0 && m.readsOldRows() {
+	if len(old) > 0 && (m.readsOldRows() || len(m.guarded) > 0) {
 		if err := m.readOldRows(ctx, v, f, keys.Positions(matches), old); err != nil {
 			return Marks{}, err
 		}
@@ -55,6 +55,9 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	if len(deleted) > 0 && v.appendOnly() {
 		return Marks{}, ErrAppendOnly
 	}
+	if err := m.checkOpaque(ctx, f, old); err != nil {
+		return Marks{}, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.found[f.Key()] = old
@@ -62,7 +65,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 }
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
-// new rows inherit.
+// new rows inherit. It fails if a row would lose a value.
 func (m *merge) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, old []oldRow,
 ) error {
@@ -70,7 +73,7 @@ func (m *merge) readOldRows(
 		Allocator: m.mem, Columns: append([]string{}, m.compared...), Among: positions,
 		Tracking: v.tracksRows(), Zone: v.Zone,
 	}
-	for _, name := range m.inherited {
+	for _, name := range slices.Concat(m.inherited, m.guarded) {
 		if !slices.Contains(o.Columns, name) {
 			o.Columns = append(o.Columns, name)
 		}
@@ -98,7 +101,14 @@ func (m *merge) readOldRows(
 		}
 		for i := range old[:n] {
 			r := &old[i]
-			r.deletedBy, r.values = m.deleterOf(r.Key, place{rows.RecordBatch, i}), place{values, i}
+			at := place{rows.RecordBatch, i}
+			r.deletedBy = m.deleterOf(r.Key, at)
+			r.values = place{values, i}
+			if r.deletedBy != noStep && !v.appendOnly() { // such a table refuses to replace the row in any case
+				if err := m.checkLoss(&m.steps[r.deletedBy], func(int) place { return at }); err != nil {
+					return err
+				}
+			}
 			if rows.IDs != nil && rows.IDs.IsValid(i) {
 				r.id, r.hasID = rows.IDs.Value(i), true
 			}
@@ -127,11 +137,8 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 	if one.kind == existingRows || one.o.InsertOnly {
 		return true
 	}
-	if one.o.KeepNewer {
-		old := valueOf(m.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
-		if one.isNewer(old.column(one.orderField), old.row, int(s.row)) {
-			return true
-		}
+	if m.isTooLate(one, int(s.row), valueOf) {
+		return true
 	}
 	if !one.o.KeepUnchanged || s.stored == noRow {
 		return false
@@ -149,6 +156,15 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 		}
 	}
 	return true
+}
+
+// isTooLate reports whether KeepNewer protects a row from a row of a member's batch. valueOf is as for keeps.
+func (m *merge) isTooLate(one *member, row int, valueOf func(c int) place) bool {
+	if !one.o.KeepNewer {
+		return false
+	}
+	old := valueOf(m.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
+	return one.isNewer(old.column(one.orderField), old.row, row)
 }
 
 // sameButForPadding reports whether a column is char(n), and two of its values differ only in trailing spaces.

@@ -122,7 +122,7 @@ func TestUpsertKeepsIdentitiesAndComputesGeneratedColumns(t *testing.T) {
 		t.Fatal(err)
 	}
 	for reason, err := range map[string]error{
-		"identity":  upsert(false, `[{"id":1},{"id":4}]`, "id"),
+		"identity":  upsert(false, `[{"id":3},{"id":4}]`, "id"),
 		"generated": upsert(true, `[{"id":1,"z":2},{"id":2,"z":0}]`, "id", "z"),
 	} {
 		bad, ok := errors.AsType[*deltaskip.RowError](err)

@@ -14,6 +14,7 @@ type outcome struct {
 	newRows  []newRow      // the rows that are left after all steps, in the order of their steps
 	counts   []rowCounts   // by member, as if each had been committed by itself
 	replaced []replacedRow // by step
+	loss     error         // not nil if a step erases a value that an earlier one has written
 
 	rows     arrow.RecordBatch // merge.rows, and after them the finished drafts
 	finished map[int32]int     // the position of a step's finished draft in rows
@@ -51,6 +52,9 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 	m.outcome = m.play(old)
 	if m.view.appendOnly() && slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
 		return s, ErrAppendOnly // one member replaces the row of another
+	}
+	if m.outcome.loss != nil {
+		return s, m.outcome.loss
 	}
 	for _, r := range m.outcome.newRows {
 		if r.updates != nil {
@@ -107,8 +111,12 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, ol
 	replaced := &o.replaced[s]
 	replaced.old, replaced.counted = deleted, deleted != nil
 	live = slices.DeleteFunc(live, func(r newRow) bool {
-		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
+		valueOf := func(c int) place { return m.valueOf(o, r.step, c) }
+		if m.keeps(step, valueOf) {
 			return false
+		}
+		if o.loss == nil {
+			o.loss = m.checkLoss(step, valueOf)
 		}
 		earlier := &o.replaced[r.step]
 		if m.steps[r.step].member == step.member { // both count as one row

@@ -233,7 +233,7 @@ func TestFailedTransactionsLeaveNothing(t *testing.T) {
 		},
 		"add columns before": func(tx *deltaskip.Tx) error {
 			_, err := tx.UpsertWith(ctx, deltaskip.UpsertOptions{Keys: byID, AddColumns: true},
-				parse(t, `[{"id":1,"y":1}]`, "id", bigint, "y", bigint))
+				parse(t, `[{"id":3,"y":1}]`, "id", bigint, "y", bigint))
 			return err
 		},
 		"one at a time": func(tx *deltaskip.Tx) error {

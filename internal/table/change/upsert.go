@@ -20,7 +20,8 @@ var ErrKeyType = keys.ErrType
 
 // Upsert replaces the rows of a table that have the same key as a row of the batch, and inserts the others. A replaced
 // row counts as updated: it keeps its row id, and change data has it before and after. If several rows of the table
-// have the same key, one is updated and the others are deleted. Keys are compared as the table would store them.
+// have the same key, one is updated and the others are deleted. Keys are compared as the table would store them. The
+// upsert fails if a replaced row would lose a value because the batch lacks its column or field.
 //
 // Two upserts of different keys never conflict, even if the rows are in the same file. Of two concurrent upserts of the
 // same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
@@ -135,7 +136,11 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	}
 	result, err := x.run(ctx, func(ctx context.Context) error {
 		defer x.holdBackAppends(ctx)()
-		return x.attempt(ctx)
+		err := x.attempt(ctx)
+		if _, badRow := errors.AsType[*datafile.RowError](err); badRow && len(requests) > 1 {
+			return errAlone // the group is split in any case, so no poll has to confirm the refusal
+		}
+		return err
 	})
 	return m.answers(len(requests), result, err), err
 }

@@ -291,6 +291,9 @@ func (l *load) explain(err error, first int64) error {
 	if bad, ok := errors.AsType[*live.RowError](err); ok && bad.Row >= 0 && !errors.Is(err, live.ErrConflict) {
 		what := *bad
 		what.Row = -1
+		if strings.Contains(bad.Reason, "set EraseMissing") {
+			what.Reason = withPartial.Replace(bad.Reason)
+		}
 		return fmt.Errorf("%s: %s", l.input.Place(first+bad.Row), errtext.Cause(&what))
 	}
 	return base.Explain(l.name, err)
@@ -303,6 +306,15 @@ var otherRow = regexp.MustCompile(`^row (\d+)`)
 var withFlags = strings.NewReplacer(
 	"OrderBy", "--order-by",
 	"InsertNullKeys", "--insert-null-keys",
+)
+
+// withPartial does the same for the error about a value that an upsert would erase.
+var withPartial = strings.NewReplacer(
+	"the batch lacks", "the input lacks",
+	"set Partial to keep", "add --partial to keep",
+	"Partial keeps only", "--partial keeps only",
+	"Partial can't keep", "--partial can't keep",
+	"set EraseMissing", "add --partial=false",
 )
 
 // loadJSON is the answer of append, upsert and overwrite.

@@ -25,8 +25,7 @@ import (
 // upsertFlags are the flags of deltaskip upsert.
 type upsertFlags struct {
 	loadFlags
-	o       live.UpsertOptions
-	decided bool // --partial was given, as true or false
+	o live.UpsertOptions
 }
 
 func (a *app) upsertCommand() *cobra.Command {
@@ -37,7 +36,10 @@ func (a *app) upsertCommand() *cobra.Command {
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
 others, in one commit. If another writer conflicts, it tries again. The rows of the input stay in
 memory, up to the limit MaxUpsertBytes. Allow four to five times their uncompressed size in memory,
-plus 400 bytes a row.`,
+plus 400 bytes a row.
+
+If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
+the values of such columns, add --partial. To erase the values, add --partial=false.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
@@ -49,7 +51,7 @@ plus 400 bytes a row.`,
 			case f.o.InsertOnly && f.o.UpdateOnly:
 				return base.Usagef("give --insert-only or --update-only, not both")
 			}
-			f.decided = cmd.Flags().Changed("partial")
+			f.o.EraseMissing = cmd.Flags().Changed("partial") && !f.o.Partial
 			f.SameKeys = f.o.Partial
 			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
 			f.o.AddColumns = f.addColumns
@@ -148,8 +150,7 @@ func (out *loadJSON) countUpsert(done live.ChangeResult) {
 	out.RowsDeleted = done.RowsDeleted - done.RowsUpdated
 }
 
-// chooseColumns finds the columns of the input that the upsert needs. It refuses input that lacks columns, unless the
-// user has said what becomes of their values.
+// chooseColumns finds the columns of the input that the upsert needs.
 func (f *upsertFlags) chooseColumns(ctx context.Context, l *load) error {
 	own := l.columns.Fields()
 	if f.o.Deleted != "" {
@@ -179,10 +180,6 @@ func (f *upsertFlags) chooseColumns(ctx context.Context, l *load) error {
 		if name != "" && !base.HasColumn(chosen, name) {
 			return fmt.Errorf("the input has no column %s", schema.QuoteName(name))
 		}
-	}
-	if lacking := l.lacking(l.columns); len(lacking) > 0 && !f.decided && !f.o.InsertOnly {
-		return fmt.Errorf("the input lacks %s: to keep the old values, add --partial; for NULL, add --partial=false",
-			strings.Join(lacking, ", "))
 	}
 	return nil
 }

@@ -1,0 +1,206 @@
+package change_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"pgregory.net/rapid"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+)
+
+// beforeCommit returns a store that calls f just before it writes its first commit to an existing table.
+func beforeCommit(store logstore.Store, f func()) logstore.Store {
+	var once sync.Once
+	return storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
+		isCommit := strings.HasPrefix(c.Name, "_delta_log/0") && strings.HasSuffix(c.Name, ".json")
+		if c.Op == storetest.PutIfAbsent && isCommit && c.Name != "_delta_log/00000000000000000000.json" {
+			once.Do(f)
+		}
+		return nil
+	})
+}
+
+// A rival changes a table and a model of it.
+type rival struct {
+	t     *testing.T
+	table *deltaskip.Table
+	model map[int64]row
+}
+
+// A move is one call of a rival. The column k of a row follows from its id.
+type move struct {
+	Verb string
+	ID   int64
+}
+
+var drawMoves = rapid.SliceOfN(rapid.Custom(func(r *rapid.T) move {
+	verb := rapid.SampledFrom([]string{"append", "compact", "update", "delete", "rewrite"}).Draw(r, "verb")
+	return move{verb, rapid.Int64Range(0, 11).Draw(r, "id")}
+}), 0, 3)
+
+func (v rival) play(moves []move) {
+	ctx := v.t.Context()
+	for _, m := range moves {
+		var err error
+		old, exists := v.model[m.ID]
+		where := fmt.Sprint("id = ", m.ID)
+		switch {
+		case m.Verb == "compact":
+			_, err = v.table.Compact(ctx, deltaskip.CompactOptions{Purge: true})
+		case m.Verb == "delete":
+			delete(v.model, m.ID)
+			_, err = v.table.Delete(ctx, where)
+		case !exists:
+			v.model[m.ID] = row{m.ID, m.ID % 3, 50}
+			_, err = v.table.Append(ctx, batchOf(v.model[m.ID]))
+		case m.Verb == "rewrite":
+			_, err = v.table.Upsert(ctx, batchOf(old), "id")
+		default:
+			v.model[m.ID] = row{old.id, old.k, old.x + 1}
+			_, err = v.table.Update(ctx, where, plus(1))
+		}
+		if err != nil {
+			v.t.Error(err)
+		}
+	}
+}
+
+// Invariant 12.
+func TestOverwriteFailsExactlyIfItsRowsHaveChanged(t *testing.T) {
+	seen := map[bool]int{} // overwrites beside other commits, by whether they must fail
+	rapid.Check(t, func(r *rapid.T) {
+		d := ways[rapid.SampledFrom([]string{"vectors", "rewriting"}).Draw(r, "way")]
+		o := deltaskip.OverwriteOptions{Files: deltaskip.FileOptions{Allocator: arrowtest.Allocator(t)}}
+		replaced := func(r row) bool { return r.k == 1 }
+		switch rapid.SampledFrom([]string{"where", "partitions", "all"}).Draw(r, "scope") {
+		case "where":
+			o.Where = "k = 1"
+		case "partitions":
+			d.PartitionBy = []string{"k"}
+			o.Partitions = true
+		default:
+			replaced = func(row) bool { return true }
+		}
+		confirms := rapid.IntRange(0, 5).Draw(r, "confirms") == 5
+		if confirms {
+			o.Confirm = func(deltaskip.ChangeResult) error { return nil }
+		}
+		earlier := drawMoves.Draw(r, "earlier")
+		inStream := drawMoves.Draw(r, "stream")
+		atCommit := drawMoves.Draw(r, "commit")
+
+		store := &storetest.Mem{}
+		other := rival{t, create(t, store, d), map[int64]row{}}
+		defer other.table.Close()
+		for id := range int64(8) {
+			other.model[id] = row{id, id % 3, 0}
+		}
+		all := sorted(slices.Collect(maps.Values(other.model)))
+		appendRows(t, other.table, all[:4]...)
+		appendRows(t, other.table, all[4:]...)
+		inScope := func() []row {
+			stays := func(r row) bool { return !replaced(r) }
+			return sorted(slices.DeleteFunc(slices.Collect(maps.Values(other.model)), stays))
+		}
+		table := create(t, beforeCommit(store, func() { other.play(atCommit) }), d)
+		defer table.Close()
+		other.play(earlier) // so the table's view is old
+		began := inScope()
+		version := other.table.Head().Version
+
+		_, err := table.Overwrite(t.Context(), o, streamOf(t, batchOf(row{100, 1, 0}), func() { other.play(inStream) }))
+		mustFail := !confirms && !slices.Equal(began, inScope())
+		if other.table.Head().Version > version {
+			seen[mustFail]++
+		}
+		if _, isConflict := errors.AsType[*deltaskip.Conflict](err); mustFail != isConflict || !mustFail && err != nil {
+			r.Fatalf("the rows were %v, and are %v: %v", began, inScope(), err)
+		}
+		if !mustFail {
+			maps.DeleteFunc(other.model, func(_ int64, r row) bool { return replaced(r) })
+			other.model[100] = row{100, 1, 0}
+		}
+		if got := allRows(t, store, table); !slices.Equal(got, sorted(slices.Collect(maps.Values(other.model)))) {
+			r.Fatalf("the table has %v, want %v", got, other.model)
+		}
+		table.Close()
+		checkFiles(t, store)
+	})
+	if seen[true] == 0 || seen[false] == 0 {
+		t.Errorf("%d overwrites had to fail, and %d to pass", seen[true], seen[false])
+	}
+}
+
+// The same Table compacts, and changes one value, so the numbers of rows are the same. Invariant 12.
+func TestOverwriteComparesValuesOfEveryType(t *testing.T) {
+	types := []any{
+		"id", bigint, "b", arrow.FixedWidthTypes.Boolean, "f", arrow.PrimitiveTypes.Float32,
+		"d", arrow.PrimitiveTypes.Float64, "t", varchar, "y", arrow.BinaryTypes.Binary,
+		"day", arrow.FixedWidthTypes.Date32, "n", &arrow.Decimal128Type{Precision: 20, Scale: 2},
+		"s", structOf("a", bigint), "l", arrow.ListOf(varchar), "m", arrow.MapOf(varchar, bigint),
+	}
+	const values = `"b":true,"f":1,"d":"NaN","t":"a","y":"AQ==","day":"2026-01-01","n":"1.50","s":{"a":1},` +
+		`"l":["a","b"],"m":[{"key":"a","value":1}]`
+	rowWith := func(id int, edit ...string) arrow.RecordBatch {
+		return parse(t, fmt.Sprintf(`[{"id":%d,%s}]`, id, strings.NewReplacer(edit...).Replace(values)), types...)
+	}
+	for _, edit := range [][]string{
+		nil, {"true", "false"}, {`"f":1`, `"f":2`}, {`"NaN"`, "0"}, {`"t":"a"`, `"t":null`}, {"AQ==", "Ag=="},
+		{"01-01", "01-02"}, {"1.50", "1.51"}, {`{"a":1}`, `{"a":null}`}, {`["a","b"]`, `["ab",""]`},
+		{`"value":1`, `"value":2`},
+	} {
+		table := tableOf(t, rowWith(1), ways["vectors"])
+		_, appended := table.Append(t.Context(), rowWith(2))
+		_, err := table.Overwrite(t.Context(), deltaskip.OverwriteOptions{}, streamOf(t, rowWith(3), func() {
+			_, upserted := table.Upsert(t.Context(), rowWith(2, edit...), "id")
+			_, compacted := table.Compact(t.Context(), deltaskip.CompactOptions{})
+			if err := errors.Join(appended, upserted, compacted); err != nil {
+				t.Error(err)
+			}
+		}))
+		if errors.Is(err, deltaskip.ErrConflict) != (edit != nil) || edit == nil && err != nil {
+			t.Errorf("%q: %v", edit, err)
+		}
+	}
+}
+
+func TestOverwriteThatLosesToItsOwnCopyIsAlreadyCommitted(t *testing.T) {
+	store := &storetest.Mem{}
+	table, other := create(t, store, definition.Options{}), create(t, store, definition.Options{})
+	o := deltaskip.OverwriteOptions{Actions: []deltaskip.Action{&deltaskip.Txn{AppID: "job", Version: 1}}}
+	_, err := table.Overwrite(t.Context(), o, streamOf(t, batchOf(row{1, 1, 1}), func() {
+		if _, err := other.Overwrite(t.Context(), o, streamOf(t, batchOf(row{1, 1, 1}))); err != nil {
+			t.Error(err)
+		}
+	}))
+	if !errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+		t.Errorf("got %v, want ErrAlreadyCommitted", err)
+	}
+}
+
+// Invariant 8.
+func TestOverwriteInATransactionScansAgain(t *testing.T) {
+	store := &storetest.Mem{}
+	other := create(t, store, definition.Options{})
+	appendRows(t, other, row{1, 1, 1})
+	table := create(t, beforeCommit(store, func() { appendRows(t, other, row{2, 2, 2}) }), definition.Options{})
+	result, err := table.Transact(t.Context(), func(tx *deltaskip.Tx) error {
+		_, err := tx.Overwrite(t.Context(), deltaskip.OverwriteOptions{}, tx.Scan(t.Context(), deltaskip.Query{}))
+		return err
+	})
+	if err != nil || result.Attempts != 2 {
+		t.Errorf("%+v, %v", result, err)
+	}
+	wantRows(t, store, table, row{1, 1, 1}, row{2, 2, 2})
+}
