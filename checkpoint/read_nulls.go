@@ -1,16 +1,13 @@
 package checkpoint
 
-import (
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-)
+import "github.com/deltaskip/deltaskip/internal/parquet/leaf"
 
-// A null count of 0 needs a bound beside it: see statsname.ExpectsBounds. Bounds take far longer to read than counts,
-// so this file finds out from the footer and the page index that none is missing.
+// A null count of 0 needs a bound beside it: see writers.go in package colstats. Bounds take far longer to read than
+// counts, so this file finds out from the footer and the page index that none is missing.
 
 // mayLackBounds reports whether some add of the group may have a null count without the bounds that belong to it.
 func (g *groupPlan) mayLackBounds(d *demandPlan) bool {
-	return d.nulls != nil && statsname.ExpectsBounds(d.column) && !g.inAllStatistics(d.min)
+	return d.nulls != nil && !g.inAllStatistics(d.min)
 }
 
 // mayLackBounds is like that of the row group, but also uses the page index.

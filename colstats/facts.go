@@ -5,7 +5,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
 )
 
 // This file decides what statistics and partition values prove, for 64 files at a time. All sources share these rules.
@@ -111,19 +110,15 @@ func (r *reader) ownNulls(c *columnBuilder, w int) uint64 {
 	return ^uint64(0)
 }
 
-// unfoundedZeros marks, in one word of rows, those in which a null count of 0 proves nothing. Their writer would have
-// logged a bound if it had looked at the values. Any bound shows that it has, even one that is otherwise of no use.
+// unfoundedZeros marks, in one word of rows, those in which a null count of 0 proves nothing. Only a bound shows that
+// their writer has looked at the values, even one that is otherwise of no use. Some types seldom have bounds, and the
+// log doesn't show whether their count is true, so their files are kept, too.
 func (r *reader) unfoundedZeros(c *columnBuilder, e *evidence, w int) uint64 {
-	var expected uint64
-	switch {
-	case e.unread:
-	case c.isBooleanData():
-		expected = r.trusted(c, w, BooleanBounds)
-	case statsname.ExpectsBounds(c.demand.Column):
-		expected = ^r.trusted(c, w, OwnNulls)
+	if e.unread {
+		return 0
 	}
 	x := &e.words[w]
-	return expected &^ (x.has[minimum] | x.has[maximum] | x.other)
+	return ^(r.trusted(c, w, OwnNulls) | x.has[minimum] | x.has[maximum] | x.other)
 }
 
 // showsRows reports whether a file without bounds of the column can be believed to have no rows. Spark does add empty

@@ -12,7 +12,7 @@ import (
 func TestZeroNullsNeedABound(t *testing.T) {
 	for typ, bound := range map[string]string{
 		"byte": "1", "short": "1", "integer": "1", "long": "1",
-		"float": "1", "double": `"NaN"`, "decimal(12,2)": "1",
+		"boolean": "true", "binary": `"a"`, "float": "1", "double": `"NaN"`, "decimal(12,2)": "1",
 		"string": `""`, "date": `"2024-01-01"`,
 		"timestamp": `"2024-01-01T00:00:00Z"`, "timestamp_ntz": `"2024-01-01T00:00:00"`,
 	} {
@@ -41,8 +41,10 @@ func TestZeroNullsWithoutBoundsByWriter(t *testing.T) {
 		want  string
 	}{
 		{"long", FullTrust, "no NULL"},
-		{"binary", 0, "no NULL"},
-		{"boolean", 0, "no NULL"},
+		{"boolean", FullTrust, "no NULL"},
+		{"binary", 0, "nothing"},
+		{"boolean", 0, "nothing"},
+		{"variant", 0, "nothing"},
 		{"boolean", TrustOf("delta-rs:py-1.8.0", "WRITE"), "nothing"},
 	} {
 		got := describeFile(t, newLayout(t, "c "+tt.typ), &File{Stats: stats("", "")}, Options{Trust: tt.trust})[0]

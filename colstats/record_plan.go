@@ -109,7 +109,7 @@ type recordPlan struct {
 type recordDemand struct {
 	min, max, nulls *recordField // of a data column
 	value           *recordField // of a partition column
-	lacksBounds     bool         // the record has bounds, but not those that this column should have
+	lacksBounds     bool         // the column has no bounds, and not because the record was reduced
 }
 
 func planRecord(layout *Layout, record *arrow.Schema, o Options) *recordPlan {
@@ -172,10 +172,12 @@ func (p *recordPlan) dataColumn(d Demand, parsed recordField) recordDemand {
 	greatest := parsed.find("maxValues").find(c.Physical...).needs(valueTypeName(c), holdsValuesOf(c))
 	nulls := parsed.find("nullCount").find(c.Physical...).needs("an integer type", isInteger)
 	ambiguous := least.problem == isAmbiguous || greatest.problem == isAmbiguous
-	// A record without any bounds may have been reduced to what the layout demands.
+	// A record without any bounds may have been reduced to what the layout demands. That is no excuse for a type that
+	// seldom has bounds, because the complete record would look the same.
 	hasBounds := parsed.find("minValues").existing() != nil || parsed.find("maxValues").existing() != nil
-	lacksBounds := hasBounds && statsname.ExpectsBounds(c) && least.existing() == nil && greatest.existing() == nil
-	if usable, _ := c.BoundsUsable(); usable && d.Bounds || ambiguous || lacksBounds {
+	expected := statsname.ExpectsBounds(c)
+	lacksBounds := (hasBounds || !expected) && least.existing() == nil && greatest.existing() == nil
+	if usable, _ := c.BoundsUsable(); usable && d.Bounds || ambiguous || lacksBounds && expected {
 		p.note(c, least)
 		p.note(c, greatest)
 	}

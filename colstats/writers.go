@@ -22,8 +22,8 @@ import (
 //	                     far dates, and row groups without bounds
 //	null count equal     no known writer; but if the file has       no proof about NULL; the bounds are used
 //	to numRecords        bounds too, the count is another column's
-//	null count of 0      delta-rs 1.8.0 logs it, without bounds,    no proof about NULL if bounds are expected but
-//	                     for a column without Parquet statistics    missing: see unfoundedZeros
+//	null count of 0      delta-rs 1.8.0 logs it, without bounds,    no proof about NULL without a bound, for any
+//	                     for a column without Parquet statistics    type: see unfoundedZeros
 //	decimal minimum      delta-go logs it unscaled, and logs no     missing if the maximum is missing
 //	                     maximum
 //	decimal bounds       delta-rs rounds them to doubles            widened by the rounding error: see slack

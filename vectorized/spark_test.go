@@ -142,7 +142,7 @@ func (s *sparkTable) survivors(t *testing.T, sql string) (kept []int, err error)
 	if err != nil {
 		return nil, err
 	}
-	b := colstats.NewBuilder(p.Layout(), colstats.Options{NaN: colstats.NaNOrdered, Zone: s.zone})
+	b := colstats.NewBuilder(p.Layout(), colstats.Options{Trust: colstats.FullTrust, Zone: s.zone}) // Spark wrote them
 	var line colstats.Line
 	for _, add := range s.adds {
 		if err := b.AppendLine([]byte(add), &line); err != nil {

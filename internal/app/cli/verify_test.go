@@ -63,7 +63,6 @@ var falsehoods = []struct{ from, to, says string }{
 	{`01.500Z`, `01.000Z`, "but the file has 2026-01-01 10:00:01.5"},
 	{`"Oslo"`, `"Bonn"`, `to.city: the logged maximum is "Bonn", but the file has 'Oslo'`},
 	{`"city":1`, `"city":0`, "to.city: the logged null count is 0, but the file has NULL in 1 of 3 rows"},
-	{`"ok":1`, `"ok":0`, "ok: the logged null count is 0, but the file has NULL in 1 of 3 rows"},
 	{`"ok":1`, `"ok":3`, "ok: the logged null count is 3, but the file has NULL in 1 of 3 rows"},
 	{`"numRecords":3`, `"numRecords":0`, "the logged number of rows is 0, but the file has 3"},
 	{`"numRecords":3`, `"numRecords":2`, "the logged number of rows is 2, but the file has 3"},
