@@ -117,6 +117,9 @@ func (g *commitGroup) answerFound(ctx context.Context, m *member, found *landedE
 	}
 	justWritten := g.offer == nil && g.pacer.Count > 0 && version == g.tried
 	place, err := g.locate(ctx, version)
+	if err == nil && place != deltalog.Buried {
+		err = g.c.makeDurable(ctx, found.commit)
+	}
 	switch {
 	case err != nil:
 		m.err = &OutcomeUnknownError{Version: version, TxnID: id, Err: err}
@@ -209,6 +212,9 @@ func unlessTriedBefore(refusal error, txn *Transaction) error {
 // fate returns what became of a transaction whose commit exists under the name of a version.
 func (c *Committer) fate(ctx context.Context, version int64) (Fate, error) {
 	place, err := c.log.Locate(ctx, version)
+	if err == nil && place == deltalog.InForce {
+		err = c.syncLog(ctx)
+	}
 	switch {
 	case err != nil:
 		return StillOpen, err

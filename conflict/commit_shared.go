@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -30,6 +31,7 @@ import (
 //	commit_shared_check.go     an offer against the log
 //	commit_shared_assemble.go  the version that decides the offers
 //	commit_shared_refusal.go   racing instead, if the store refuses requests for offers
+//	commit_shared_sync.go      making the version durable before a writer is answered
 //
 // An offer has one transaction, or all of a process's group. The version that decides it may accept only some of them.
 //
@@ -95,6 +97,7 @@ type sharing struct {
 	running   sync.WaitGroup // collectors, which end after their deletions
 
 	suspension suspension
+	lastSync   atomic.Pointer[folderSync]
 }
 
 // A collectorRun is what other goroutines know of a running collector. sharing.mu protects it.

@@ -331,6 +331,7 @@ func (k *collector) write(ctx context.Context, v *collection) error {
 	}
 	k.background.Go(c.line.Committing(ctx, true))
 	_, err := cg.write(ctx, t, max(v.calls, 1))
+	c.sharing.noteSync(cg.id, err)
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
 		failure := k.catchUp(ctx)
