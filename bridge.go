@@ -18,6 +18,5 @@ var (
 )
 
 func init() {
-	bridge.Register(bridge.Tables[Table, Query, Reader]{FilteringReader: (*Table).filteringReader})
 	bridge.Register(bridge.Alterations[Table, Transaction]{OnNewest: (*Table).onNewest, AddAgain: addAgain})
 }

@@ -144,7 +144,7 @@ func TestClosedTableKeepsNoFiles(t *testing.T) {
 	table.Close()
 	for i := range 3 {
 		mustAppend(t, other, 10*(i+1))
-		if n, err := table.Count(t.Context(), Query{Where: "id >= 10"}); err != nil || n != int64(10*(i+1)) {
+		if n, err := table.Count(t.Context(), Query{}); err != nil || n != int64(10*(i+2)) {
 			t.Errorf("%d rows after %d appends: %v", n, i+1, err)
 		}
 		mem.AssertSize(t, 0)

@@ -32,11 +32,6 @@ func (t *Table) Reader(ctx context.Context, q Query) (*Reader, error) {
 	return t.reader(ctx, q, func(v scan.Version) (*Reader, error) { return scan.Open(ctx, v, q) })
 }
 
-// filteringReader is like Reader, but also filters the files whose statistics say that all rows match.
-func (t *Table) filteringReader(ctx context.Context, q Query) (*Reader, error) {
-	return t.reader(ctx, q, func(v scan.Version) (*Reader, error) { return scan.Open(ctx, scan.Filtering(v), q) })
-}
-
 // reader chooses the version by q, and passes it to open.
 func (t *Table) reader(ctx context.Context, q Query, open func(scan.Version) (*Reader, error)) (r *Reader, err error) {
 	reading := t.beginReading(q) // until it ends, this process deletes no file of the version
@@ -56,7 +51,8 @@ func (t *Table) reader(ctx context.Context, q Query, open func(scan.Version) (*R
 	return r, nil
 }
 
-// Count returns the number of rows of a query. It opens only the files whose statistics don't decide.
+// Count returns the number of rows of a query. It takes a file's number from the log if there is no predicate, or if
+// partition values prove it. It opens the other files that may match, and reads only the footer if that decides.
 func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
 	defer t.beginReading(q).End()
 	err = t.atVersion(ctx, q, func(ctx context.Context, v scan.Version) (_ func(), err error) {

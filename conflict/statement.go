@@ -106,7 +106,8 @@ func (x *readIndex) appendNew(read []ReadFile, files []*action.Add) []ReadFile {
 // left, there is only the remove. If all the rows were deleted before, there is no action.
 //
 // The number of rows comes from file.Stats, which another writer may have got wrong. So if no row seems to be left,
-// MarkRows reads the footer through Engine.Open. If it has more rows, or the store fails, the file stays with a vector.
+// MarkRows reads the footer through Engine.Open. The file then stays with a vector, unless the footer confirms the
+// number or the store no longer has the file.
 // If some rows seem to be left, MarkRows reads no footer, and the new add keeps the logged number. A false number then
 // fails the queries of delta-rs 1.8.0, although they worked without the vector. If you doubt the statistics, run
 // deltaskip stats --recompute first.
@@ -156,15 +157,15 @@ func (e Engine) MarkRows(
 	return []action.Action{remove, add}, files, nil
 }
 
-// confirmCount returns the number of rows in a data file's footer. It believes the logged number if the engine can't
-// read the file at all. After a failure that may pass, it returns that number as uncertain.
+// confirmCount returns the number of rows in a data file's footer. It believes the logged number if the file is gone.
+// If it can't read the footer for another reason, it returns that number as uncertain.
 func (e Engine) confirmCount(ctx context.Context, file *action.Add, logged int64) (n int64, certain bool) {
 	if e.Open == nil {
-		return logged, true
+		return logged, false
 	}
 	n, err := confirm.CountRows(ctx, e.checker().source(), file.Path)
 	if err != nil {
-		return logged, confirm.IsUnreadable(err)
+		return logged, confirm.IsGone(err)
 	}
 	return n, true
 }

@@ -7,8 +7,9 @@ import (
 
 func init() {
 	bridge.Register(bridge.Matchers[Matcher, File, Hit, datacolumn.Hulls]{
-		EachHit:      (*Matcher).eachHit,
-		MatchesAll:   (*Matcher).matchesAll,
-		MatchesHulls: (*Matcher).matchesHulls,
+		EachHit:         (*Matcher).eachHit,
+		MatchesAll:      (*Matcher).matchesAll,
+		MatchesByFooter: (*Matcher).matchesByFooter,
+		MatchesHulls:    (*Matcher).matchesHulls,
 	})
 }

@@ -29,6 +29,26 @@ func (m *Matcher) matchesHulls(partitionValues map[string]*string, hulls datacol
 	return all, err
 }
 
+// matchesByFooter reports whether the file's own statistics prove that the read is TRUE for all wanted rows.
+func (m *Matcher) matchesByFooter(ctx context.Context, f *File) (all bool, err error) {
+	s := m.newScan(f)
+	defer s.putBuffers()
+	err = leaf.Guard(func() error {
+		if err := s.open(); err != nil {
+			return err
+		}
+		groups, err := s.selectRows(ctx, unproven(datacolumn.Hulls{}))
+		all = err == nil && len(groups) == 0
+		return err
+	})
+	return all, err
+}
+
+// unproven returns the filter that keeps the zones of [scan.mayNotMatch].
+func unproven(seen datacolumn.Hulls) zoneFilter {
+	return func(s *scan, z zones) (datacolumn.RowSet, error) { return s.mayNotMatch(z.n, s.leavesOf(z), seen) }
+}
+
 // matchesAll reports whether the read is TRUE for all live rows, and how many physical rows the file has. It decodes
 // only the rows that the file's own statistics leave open. A row that can't be evaluated doesn't match, so an error
 // means that the file couldn't be read.
@@ -37,8 +57,7 @@ func (m *Matcher) matchesHulls(partitionValues map[string]*string, hulls datacol
 func (m *Matcher) matchesAll(
 	ctx context.Context, f *File, seen datacolumn.Hulls,
 ) (all bool, fileRows int64, err error) {
-	unproven := func(s *scan, z zones) (datacolumn.RowSet, error) { return s.mayNotMatch(z.n, s.leavesOf(z), seen) }
-	fileRows, err = m.scan(ctx, f, unproven, func(s *scan, b *block) error {
+	fileRows, err = m.scan(ctx, f, unproven(seen), func(s *scan, b *block) error {
 		others := b.batch.Wanted()
 		err := leaf.Guard(func() error {
 			return s.withFacts(b, func(facts *colstats.Batch) error {

@@ -185,16 +185,12 @@ type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	SetSize         func(g *GroupCommitter, counted *Head)
 }
 
-// Matchers has functions of package rows, by which a change lets a data file confirm what the log says about it.
+// Matchers has functions of package rows, by which a data file confirms what the log says about it.
 type Matchers[Matcher, File, Hit, Hulls any] struct {
-	EachHit      func(m *Matcher, ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error)
-	MatchesAll   func(m *Matcher, ctx context.Context, f *File, seen Hulls) (all bool, fileRows int64, err error)
-	MatchesHulls func(m *Matcher, partitionValues map[string]*string, hulls Hulls) (bool, error)
-}
-
-// Tables has a function of package deltaskip, by which the command previews a change.
-type Tables[Table, Query, Reader any] struct {
-	FilteringReader func(*Table, context.Context, Query) (*Reader, error)
+	EachHit         func(m *Matcher, ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error)
+	MatchesAll      func(m *Matcher, ctx context.Context, f *File, seen Hulls) (all bool, fileRows int64, err error)
+	MatchesByFooter func(m *Matcher, ctx context.Context, f *File) (bool, error)
+	MatchesHulls    func(m *Matcher, partitionValues map[string]*string, hulls Hulls) (bool, error)
 }
 
 // Alterations has functions of package deltaskip, by which the command commits new statistics.

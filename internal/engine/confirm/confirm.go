@@ -1,8 +1,8 @@
 // Package confirm lets a data file confirm what the log says about it, before its rows are deleted. The statistics of
 // other writers can be false.
 //
-// People repair tables by deleting the rows of lost files. So the log is believed if a file can no longer be read, but
-// never because of a failure that may pass.
+// People repair tables by deleting the rows of lost files. So the log is believed for a file that is gone. A file that
+// is forbidden, archived or damaged may still have rows that don't match, and a person may get them back.
 package confirm
 
 import (
@@ -36,6 +36,10 @@ func IsUnreadable(err error) bool {
 	_, is := errors.AsType[unreadable](err)
 	return is
 }
+
+// IsGone reports whether an error of [Read] means that the store doesn't have the file. A store's other errors can
+// match [fs.ErrNotExist], too, such as that of a missing file of credentials.
+func IsGone(err error) bool { return IsUnreadable(err) && errors.Is(err, logstore.ErrNotFound) }
 
 // Read opens a data file, and passes it to read. It tries twice, so that no single response makes a file unreadable.
 func Read(ctx context.Context, source rows.Source, add *action.Add, read func(*rows.File) error) error {

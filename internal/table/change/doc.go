@@ -100,7 +100,7 @@
 //     read are still the same.
 //  9. Whether a new row takes the place of an old one in its file changes no value, count of rows or change data.
 //  10. False statistics in the log can hide rows from a change, but don't make it take others. Only a file, or its
-//     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it can't be read.
+//     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it is missing.
 //     A lost deletion vector doesn't make its data file unreadable. Such a file can only go whole.
 //  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing.
 //  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.

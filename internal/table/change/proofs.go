@@ -36,9 +36,7 @@ type proof struct {
 	hulls   datacolumn.Hulls
 	deleted *deletionvector.Vector
 
-	// If the file couldn't be read, one of these is set.
-	refused     bool      // by the store, so that no predicate can be tested
-	undecodable boundText // the predicate that needed the bad bytes
+	gone bool // the store doesn't have the file, so no predicate can be tested
 }
 
 // A boundText identifies a predicate after binding, which replaces parameters by constants.

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -31,7 +32,7 @@ func readsData(bound *predicate.Predicate) bool {
 }
 
 // confirmAll tests the log's claim that all rows of a file match, which may rest on false statistics. It marks all rows
-// if the partition values or the file confirm the claim, or if the file can no longer be read. Otherwise it marks none.
+// if the partition values or the file confirm the claim, or if the file is gone. Otherwise it marks none.
 func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (Marks, error) {
 	if !c.readsData {
 		return Marks{All: true}, nil
@@ -44,7 +45,7 @@ func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (Marks, 
 		return Marks{All: all}, err
 	}
 	kept := v.proofs.of(v.definition, f.Add)
-	if kept.refused || kept.undecodable == c.text() {
+	if kept.gone {
 		return Marks{All: true}, nil
 	}
 	if v.stillProves(ctx, kept, c, matcher, f) {
@@ -56,10 +57,13 @@ func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (Marks, 
 		shown, err = v.ask(ctx, c, matcher, withoutVector(f).Add)
 	}
 	switch {
-	case confirm.IsUnreadable(err):
-		v.warnOnce("%s can't be read, so only the log's statistics show that all its rows match", f, err)
-		v.proofs.keep(v.definition, proof{add: f.Add, refused: confirm.IsRefusal(err), undecodable: c.text()})
+	case confirm.IsGone(err):
+		v.warnOnce("%s is missing, so only the log's statistics show that all its rows match", f, err)
+		v.proofs.keep(v.definition, proof{add: f.Add, gone: true})
 		return Marks{All: true}, nil
+	case confirm.IsUnreadable(err) && !errors.Is(err, action.ErrOutside): // that error names its option
+		return Marks{}, fmt.Errorf("%w: the log's statistics can be false, so make the file readable. If it is lost "+
+			"for good, move it out of the table instead", err)
 	case err != nil || shown.matched != c.text():
 		return Marks{}, err
 	}

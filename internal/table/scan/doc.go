@@ -25,7 +25,8 @@
 // Invariants:
 //
 //  1. A scan returns each live row for which the predicate is TRUE once, and no other row, or it ends with an error. A
-//     row for which the predicate can't be evaluated is an error.
+//     row for which the predicate can't be evaluated is an error. False statistics in the log may hide rows, but never
+//     add one: see whole.go.
 //  2. The rows don't depend on the number of workers, on caches, or on how far away the store is. Their order does,
 //     unless Query.Ordered is set.
 //  3. Memory doesn't grow with the number of rows. Pages, bitmaps and batches are reserved from the table's budget,

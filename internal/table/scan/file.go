@@ -116,6 +116,7 @@ func (r *execution) selectRows(f *openFile) error {
 	if err := r.ctx.Err(); err != nil {
 		return err
 	}
+	// A search would list each row of a file that has only the predicate's keys. Filtering it takes less memory.
 	if r.keys == nil || f.AllMatch && r.Keys == nil {
 		return r.selectAmong(f, f.Add, nil)
 	}
@@ -150,9 +151,9 @@ func (r *execution) selectAmong(f *openFile, add *action.Add, among *deletionvec
 	f.closers = append(f.closers, func() { _ = closeFile() }) // only read: nothing is lost when closing fails
 	f.stored = file.Data
 	file.Among = among
-	matcher := r.matcher
-	if f.AllMatch {
-		matcher = r.everyRow
+	matcher, err := r.matcherFor(r.ctx, f.File, file)
+	if err != nil {
+		return err
 	}
 	if f.search, err = matcher.Search(file); err != nil {
 		return err

@@ -73,21 +73,6 @@ func (v Version) eachPart(ctx context.Context, where predicate.Expr, visit live.
 	return visit(files, true)
 }
 
-// Filtering returns a version whose scans evaluate the predicate in every file that they read.
-func Filtering(v Version) Version {
-	v.parts = nil
-	find := v.Files
-	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
-		found, err := find(ctx, where)
-		files := make([]File, len(found))
-		for i, f := range found {
-			files[i].Add = f.Add
-		}
-		return files, err
-	}
-	return v
-}
-
 // A File is a data file in which rows may match.
 type File = params.File
 
@@ -101,9 +86,14 @@ type plan struct {
 	files   []File           // set by findFiles; nil while a group of lookups does the work
 	arrays  *leaf.Allocators // replaces Query.Allocator; reuseMemory lets it reuse buffers during the run
 
-	matcher  *rows.Matcher // of Query.Where; the same pointer as everyRow if no row needs it
-	everyRow *rows.Matcher // for files in which all rows match
-	keys     *keys.Search  // nil unless Query.Keys or Query.Where lists keys
+	// filter returns the matcher of Query.Where, and is nil without one. It compiles a list of keys late, because most
+	// files are searched by keys instead.
+	filter     func() (*rows.Matcher, error)
+	everyRow   *rows.Matcher // for rows that are known to match
+	keys       *keys.Search  // nil unless Query.Keys or Query.Where lists keys
+	keysDecide bool          // all rows that keys finds match Query.Where
+	readsData  bool          // Query.Where has a column that isn't a partition column
+	onlyCounts bool
 
 	mayShare bool         // the query could share the work of other lookups
 	call     *lookup.Call // nil unless it does
@@ -126,7 +116,7 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 		v.Cache = filecache.New(budget.New(0, 0).Rows)
 		v.Source.Table = v.Cache.Store(v.Source.Table)
 	}
-	p = &plan{Query: q, version: v, arrays: arrays}
+	p = &plan{Query: q, version: v, arrays: arrays, onlyCounts: onlyCounts}
 	if v.stored == nil {
 		v.stored = live.NewStored
 	}
@@ -174,7 +164,7 @@ func (p *plan) findFiles(ctx context.Context) error {
 		}
 		p.files = append(p.files, part...) // a copy, because the plan reorders and removes files
 		for i := 0; i < len(part) && withMatches < p.Limit; i++ {
-			if matches, _ := p.matchesIn(part[i]); matches > 0 {
+			if matches, _ := p.loggedMatches(part[i]); matches > 0 {
 				withMatches++
 			}
 		}
@@ -228,9 +218,9 @@ func (p *plan) compile(table *schema.Table) (err error) {
 	if p.everyRow, err = rows.Compile([]*predicate.Predicate{nil}, o); err != nil {
 		return err
 	}
-	p.matcher = p.everyRow
 	p.where = predicate.Lit(true)
 	if p.Where == "" && len(p.Args) == 0 {
+		p.keysDecide = true
 		return nil
 	}
 	if p.where, err = predicate.ParseWith(p.Where, p.Args, table); err != nil {
@@ -243,16 +233,21 @@ func (p *plan) compile(table *schema.Table) (err error) {
 	if err != nil {
 		return err
 	}
+	p.readsData = slices.ContainsFunc(bound.Columns(), func(c *schema.Column) bool { return !c.Partition })
+	p.filter = sync.OnceValues(func() (_ *rows.Matcher, err error) {
+		reads := []*predicate.Predicate{bound}
+		if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
+			return nil, err
+		}
+		return rows.Compile(reads, o)
+	})
 	var listed *keys.List
 	if p.Keys == nil {
 		listed = keys.ListedBy(bound, p.version.Cache)
 	}
-	if listed == nil || !listed.Exact {
-		reads := []*predicate.Predicate{bound}
-		if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
-			return err
-		}
-		if p.matcher, err = rows.Compile(reads, o); err != nil {
+	p.keysDecide = listed != nil && listed.Exact
+	if !p.keysDecide {
+		if _, err := p.filter(); err != nil {
 			return err
 		}
 	}
@@ -283,7 +278,7 @@ func (p *plan) searchKeys(table *schema.Table, columns []*schema.Column, values 
 		IndexLate: true, ReadsRows: true, ReadsAllColumns: p.schema.NumFields() >= len(table.Fields),
 	}
 	p.keys = keys.NewSearch(set, o)
-	p.mayShare = v.lookups != nil && p.matcher == p.everyRow && values[0].Len() <= lookup.MaxKeys
+	p.mayShare = v.lookups != nil && p.keysDecide && values[0].Len() <= lookup.MaxKeys
 	if p.mayShare && (v.Crowded || v.lookups.Crowded()) {
 		p.call, err = p.newCall(columns, values, o)
 	}

@@ -8,8 +8,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-
-	"github.com/deltaskip/deltaskip/colstats"
 )
 
 // A Tally counts what a scan kept and what it skipped at one level.
@@ -168,7 +166,8 @@ func Batches(open func() (*Reader, error)) iter.Seq2[arrow.RecordBatch, error] {
 	}
 }
 
-// Count returns the number of rows that [Open] would return. It doesn't open files whose statistics decide.
+// Count returns the number of rows that [Open] would return. It takes the number of a file's rows from the log
+// if the query has no predicate, or if the file's partition values prove it.
 func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 	p, err := newPlan(ctx, v, q, true)
 	if err != nil {
@@ -181,9 +180,9 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 			p.files = nil
 		}
 		for _, f := range part {
-			matches, known := p.matchesIn(f)
-			n += matches
-			if !known {
+			if matches, known := p.loggedMatches(f); known && p.matchesUnread(f) {
+				n += matches
+			} else {
 				p.files = append(p.files, f)
 			}
 		}
@@ -204,19 +203,4 @@ func Count(ctx context.Context, v Version, q Query) (n int64, err error) {
 		n += batch.NumRows()
 	}
 	return n, nil
-}
-
-// matchesIn returns the number of rows of a file that match, if the log has it. Otherwise it returns 0.
-func (p *plan) matchesIn(f File) (n int64, known bool) {
-	if !f.AllMatch || p.Keys != nil {
-		return 0, false
-	}
-	n, known = colstats.Statistics(f.Stats).NumRecords()
-	if f.DeletionVector != nil {
-		n -= f.DeletionVector.Cardinality
-	}
-	if !known || n < 0 {
-		return 0, false
-	}
-	return n, true
 }

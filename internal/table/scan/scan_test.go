@@ -161,14 +161,20 @@ func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 	}
 }
 
-func TestCountOpensOnlyUndecidedFiles(t *testing.T) {
+func TestCountReadsOnlyFootersThatDecide(t *testing.T) {
 	far := &farStore{Store: sharedTable(t)}
 	table := open(t, far)
-	if n, err := table.Count(t.Context(), deltaskip.Where("id >= ?", fileRows)); n != 2*fileRows || err != nil {
+	if n, err := table.Count(t.Context(), deltaskip.Query{}); n != 3*fileRows || err != nil {
 		t.Errorf("%d rows, %v", n, err)
 	}
 	if far.requests.Load() > 0 {
-		t.Errorf("%d requests for data files", far.requests.Load())
+		t.Errorf("%d requests for data files without a predicate", far.requests.Load())
+	}
+	if n, err := table.Count(t.Context(), deltaskip.Where("id >= ?", fileRows)); n != 2*fileRows || err != nil {
+		t.Errorf("%d rows, %v", n, err)
+	}
+	if far.requests.Load() != 2 {
+		t.Errorf("%d requests for two footers", far.requests.Load())
 	}
 }
 

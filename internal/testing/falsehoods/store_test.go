@@ -3,6 +3,7 @@ package falsehoods
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -32,13 +33,16 @@ func failing(store logstore.Store, name string, served int64, err error) logstor
 	})
 }
 
-func TestUnreadableFilesCanBeDeleted(t *testing.T) {
-	for _, fault := range []string{"missing", "empty", "cut off", "damaged pages", "archived", "archived once open"} {
+func TestOnlyMissingFilesAreDeletedUnread(t *testing.T) {
+	for _, fault := range []string{
+		"missing", "empty", "cut off", "damaged pages", "archived", "archived once open", "no credentials", "linked",
+	} {
 		t.Run(fault, func(t *testing.T) {
 			table, store := create(t, deltaskip.Definition{}, 2)
 			name := falsify(t, table, store, edits{"nullCount": 0}, "Note").Path // so the footer doesn't suffice
 			data, _, err := store.Get(t.Context(), name, 1<<20)
 			check(t, err)
+			direct := store
 			switch fault {
 			case "missing":
 				err = store.Delete(t.Context(), name)
@@ -53,11 +57,21 @@ func TestUnreadableFilesCanBeDeleted(t *testing.T) {
 				store = failing(store, name, 0, logstore.ErrDenied)
 			case "archived once open":
 				store = failing(store, name, 1, logstore.ErrDenied)
+			case "no credentials":
+				store = failing(store, name, 0, fs.ErrNotExist)
+			case "linked":
+				store = failing(store, name, 0, logstore.ErrOutside)
 			}
 			check(t, err)
+			const where = "ID < 20 AND Note IS NOT NULL"
+			if fault != "missing" {
+				wantRefused(t, store, where, name)
+				check(t, direct.Delete(t.Context(), name)) // as the error advises
+				store = direct
+			}
 			var warnings strings.Builder
 			table = open(t, store, deltaskip.Options{Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
-			done, err := table.Delete(t.Context(), "ID < 20 AND Note IS NOT NULL")
+			done, err := table.Delete(t.Context(), where)
 			check(t, err)
 			if !strings.Contains(warnings.String(), name) {
 				t.Errorf("no warning names the file: %s", &warnings)
@@ -69,6 +83,30 @@ func TestUnreadableFilesCanBeDeleted(t *testing.T) {
 				t.Errorf("%d rows were deleted, and %d are left", done.RowsDeleted, left)
 			}
 		})
+	}
+}
+
+// wantRefused checks that each change by a predicate fails, names a file, and commits nothing.
+func wantRefused(t *testing.T, store logstore.Store, where, file string) {
+	for _, route := range routes {
+		if strings.HasPrefix(route.name, "upsert") || strings.HasPrefix(route.name, "compact") {
+			continue
+		}
+		table := open(t, store, deltaskip.Options{})
+		before := table.Head().Version
+		_, err := route.run(call{ctx: t.Context(), table: table, where: where})
+		if err == nil || !strings.Contains(err.Error(), file) || table.Head().Version != before {
+			t.Errorf("%s: %v", route.name, err)
+		}
+	}
+}
+
+func TestPartitionValuesDeleteForbiddenFiles(t *testing.T) {
+	table, store := create(t, deltaskip.Definition{PartitionBy: []string{"Part"}}, 3)
+	store = failing(store, firstFile(t, table).Path, 0, logstore.ErrDenied)
+	done, err := open(t, store, deltaskip.Options{}).Delete(t.Context(), "Part = 0 OR ID < 0")
+	if err != nil || done.RowsDeleted != 2*fileRows {
+		t.Errorf("%d rows were deleted: %v", done.RowsDeleted, err)
 	}
 }
 
@@ -164,11 +202,14 @@ func TestMarkRowsAsksTheFooterBeforeItRemovesAFile(t *testing.T) {
 		name    string
 		logged  int64
 		failure error
+		blind   bool
 		want    int64 // numRecords of the new add; 0 if there is none
 	}{
 		{name: "true count", logged: fileRows},
 		{name: "false count", logged: 7, want: fileRows},
 		{name: "outage", logged: 7, failure: errThrottled, want: 7},
+		{name: "forbidden file", logged: 7, failure: logstore.ErrDenied, want: 7},
+		{name: "no way to open files", logged: 7, want: 7, blind: true},
 		{name: "missing file", logged: 7, failure: logstore.ErrNotFound},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -180,6 +221,9 @@ func TestMarkRowsAsksTheFooterBeforeItRemovesAFile(t *testing.T) {
 				store = failing(store, add.Path, 0, tt.failure)
 			}
 			engine := conflict.Engine{Open: conflict.OpenFrom(store)}
+			if tt.blind {
+				engine.Open = nil
+			}
 			actions, _, err := engine.MarkRows(t.Context(), txn, add, deletionvector.Range(0, tt.logged))
 			check(t, err)
 			var got int64

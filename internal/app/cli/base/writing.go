@@ -106,7 +106,7 @@ func (a *App) ShowRows(ctx context.Context, t *Writable, q live.Query, n int64) 
 	q.Limit, q.Ordered = sampleRows, true
 	s, err := t.Schema()
 	if err == nil {
-		err = rowfile.Write(a.Stderr, rowfile.Table, s, t.Preview(ctx, q),
+		err = rowfile.Write(a.Stderr, rowfile.Table, s, t.Scan(ctx, q),
 			rowfile.WriteOptions{Zone: zone, MaxCell: sampleCellWidth, MaxLine: Width})
 	}
 	if err != nil && ctx.Err() == nil {

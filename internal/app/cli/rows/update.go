@@ -249,7 +249,7 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 		return planned, err
 	}
 	planned.Version = head.Version
-	for old, err := range u.table.Preview(ctx, live.Query{Where: u.where, Version: &head.Version}) {
+	for old, err := range u.table.Scan(ctx, live.Query{Where: u.where, Version: &head.Version}) {
 		if err == nil {
 			err = u.check(rules, old)
 		}
