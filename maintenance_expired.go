@@ -23,9 +23,9 @@ const (
 	tidyPause = time.Hour
 )
 
-// UnusedFiles finds the files in the table's directory that no version needs any more, as VACUUM does. Delete them with
-// [maintenance.Unused.Delete]. The files that calls of this table are reading or writing are not among them, nor are
-// those of commits whose outcome is unknown.
+// UnusedFiles finds the files in the table's directory that no version needs any more. Delete them with
+// [maintenance.Unused.Delete]. Unlike VACUUM, it spares files that people made. It also spares the files that calls of
+// this table are reading or writing, and those of commits whose outcome is unknown.
 func (t *Table) UnusedFiles(ctx context.Context) (*maintenance.Unused, error) {
 	s := t.state
 	return maintenance.FindUnused(ctx, t.log, maintenance.FilesOptions{

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -110,6 +111,7 @@ func TestFilesOfOpenCommitsAreKept(t *testing.T) {
 	mem := newStore(t).(*storetest.Mem)
 	table := open(t, mem, Options{NoChecksums: true})
 	add := file(0)
+	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
 	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
@@ -149,6 +151,7 @@ func TestFilesOfCommitsThatBeganSinceAreKept(t *testing.T) {
 	mem := newStore(t).(*storetest.Mem)
 	table := open(t, mem, Options{NoChecksums: true, NoMaintenance: true})
 	add := file(0)
+	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
 	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
@@ -311,7 +314,7 @@ func appendToVersion10(t *testing.T, store logstore.Store) (rows int64, reported
 		mustAppend(t, table, version*10)
 		table.jobs.maintenance.Wait()
 		var err error
-		rows, err = table.Count(t.Context(), Query{Where: "id >= 0"})
+		rows, err = table.Count(t.Context(), Query{})
 		if err != nil {
 			t.Fatal(err)
 		}

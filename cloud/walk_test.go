@@ -65,6 +65,7 @@ func TestUnusedFilesAreDeleted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		u.Files = append(u.Files, u.Kept...) // no writer would choose these names
 		if n, _, err := u.Delete(t.Context()); n != int64(len(gone)) || err != nil {
 			t.Errorf("%d files deleted, %v", n, err)
 		}

@@ -3,7 +3,7 @@
 //
 // Keep one [Schedule] for the table, and call [Schedule.After] in the background with each version that you write.
 // After a checkpoint, call [CleanLog] for the expired files of the log, or [Tidy] for those of the data, too.
-// [FindUnused] searches the table's directory, as VACUUM does.
+// [FindUnused] searches the table's directory, as VACUUM does, but spares files that people made.
 //
 // Table properties say how often checkpoints are written, and how long old versions and their files are kept, as in
 // Delta on Spark.
@@ -26,9 +26,11 @@ package maintenance
 //  4. Tables that are managed by a catalog, and tables with unknown features, are refused.
 //  5. No data file or deletion vector is deleted that a version needs which was the newest within
 //     delta.deletedFileRetentionDuration, or that is being committed. garbage.go has the one rule for that.
-//  6. Tidy deletes only files that the log has removed, or that were provably written for the table.
+//  6. Tidy deletes only files that the log has removed, or that were provably written for the table. FindUnused
+//     adds only those that have the name and the folder of another Delta writer's file.
 //  7. No deletion and no new checkpoint relies on a checkpoint or commits that contradict a checksum file, unless the
 //     commits explain that file's numbers. [deltalog.Snapshot.Compare] has the cases, and [Findings] report them.
+//     Where no checksum file vouches for a checkpoint, a clean-up compares it with the commits: see log_compare.go.
 //  8. Before a clean-up deletes the files that have verified a checkpoint, it gives that checkpoint a checksum file.
 //  9. A job goes on past a file or folder that the store refuses, and reports it. It stops only if the file may show
 //     that another one is needed, or if readers would misread the log: see log_gaps.go and log_hint.go.

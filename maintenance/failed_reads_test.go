@@ -285,7 +285,7 @@ func TestVacuumNeedsToKnowWhatHasComeIntoUse(t *testing.T) {
 		table := scriptedTable(t, "copy nextWeek commit")
 		var current string
 		log := table.failingFor(deltalog.CommitName(1), logstore.ErrDenied, storetest.Get, storetest.Open).log
-		unused := must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{
+		unused := must(findWhateverTheName(t.Context(), log, maintenance.FilesOptions{
 			Now:     table.now,
 			Reading: func() (int64, bool) { return 1, current == "reader" },
 			InUse: func() []action.Action {

@@ -65,9 +65,12 @@ type Unused struct {
 	Files   []logstore.Entry // by name
 	Bytes   int64            // of all files
 
-	// Foreign has the names of those Files that may belong to something else: no commit in the log has removed them,
-	// and this library hasn't written them for this table. VACUUM deletes them anyway. See [Unused.SpareForeign].
+	// Foreign has the names of those Files that another engine has written and never committed, as far as their names
+	// show. They could also be copies of another table's files. See [Unused.SpareForeign].
 	Foreign []string
+	// Kept has the unused files that people may have made, by name. No commit in the log has removed them, and no Delta
+	// writer would choose their names or folders. VACUUM deletes them, but they are not among Files.
+	Kept []logstore.Entry
 
 	// Waiting counts the data files that were removed from the table, and have to stay for some time. At WaitUntil,
 	// FindUnused finds them all, unless more are removed.
@@ -81,8 +84,9 @@ type Unused struct {
 	unlisted   error // why the walk left out a folder
 }
 
-// FindUnused finds the files that VACUUM would delete: those of commits that failed, those that crashed writers left
-// behind, and those that were removed from the table. It deletes nothing.
+// FindUnused finds the files that a vacuum deletes: those of commits that failed, those that crashed writers left
+// behind, and those that were removed from the table. It deletes nothing. Unlike VACUUM, it spares files that people
+// made: see [Unused].Kept.
 //
 // Files stay for as long as delta.deletedFileRetentionDuration says (a week if it isn't set, and never less than an
 // hour). This counts from the time when a file was removed from the table, or written, whichever is later. Within that
@@ -127,7 +131,11 @@ func findUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (_ *Unus
 		return nil, err
 	}
 	const vectors = true
-	return u, u.trace(ctx, vectors)
+	if err := u.trace(ctx, vectors); err != nil {
+		return nil, err
+	}
+	u.sparePeoplesFiles()
+	return u, nil
 }
 
 // search searches the table's folder for garbage. retained is the version that was the newest at the cutoff, or -1.
@@ -220,7 +228,7 @@ func (u *Unused) spare(chosen func(logstore.Entry) bool) {
 	u.Foreign = namesOf(slices.DeleteFunc(slices.Clone(u.Files), u.garbage.isOwn))
 }
 
-// SpareForeign takes the Foreign files off the list. Call it unless a person has seen their names.
+// SpareForeign takes the Foreign files off the list. Only those that provably belong to the table remain.
 func (u *Unused) SpareForeign() {
 	u.spare(func(e logstore.Entry) bool { return !u.garbage.isOwn(e) })
 }

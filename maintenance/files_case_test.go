@@ -62,12 +62,12 @@ func TestCaseIsIgnoredUntilTheDeletionButProvesNoOwner(t *testing.T) {
 	table.commit(addAt("REMOVED"))
 	table.commit(table.remove("REMOVED"))
 	table.at(start.Add(10 * day))
-	u, err := maintenance.FindUnused(ctx, table.log, maintenance.FilesOptions{Now: table.now})
+	u, err := findWhateverTheName(ctx, table.log, maintenance.FilesOptions{Now: table.now})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(u.Foreign, names) {
-		t.Errorf("foreign: %q, want %q", u.Foreign, names)
+	if kept := namesOf(u.Kept); !slices.Equal(kept, names) {
+		t.Errorf("kept: %q, want %q", kept, names)
 	}
 	table.commit(addAt("COMMITTED"))
 	if _, err := notice.Post(ctx, table.store, notice.Keep, []string{"ANNOUNCED"}); err != nil {

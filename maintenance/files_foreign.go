@@ -19,8 +19,9 @@ import (
 // they may be change data under an unusual name, or a checkpoint may have lost them.
 //
 // Files with the table's own names cause no search, because failed writers leave such files in healthy tables. That
-// changes if a live file is missing from the folder, because its path in the checkpoint may be damaged. It also
-// changes after an incomplete walk, which may have missed the one file that would have caused a search.
+// changes if no checksum file confirms the checkpoint, or if a live file is missing from the folder, because its path
+// in the checkpoint may be damaged. It also changes after an incomplete walk, which may have missed the one file that
+// would have caused a search.
 //
 // With vectors, it also searches for all files of deletion vectors. A checkpoint that has lost a vector still has the
 // right number and size of files, and a tombstone accounts for only one of a file's vectors.
@@ -29,18 +30,15 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	unexplained := map[string]bool{} // by folded name
 	sought := map[string]time.Time{} // when they were written
 	earliest := g.cutoff
+	trustsCheckpoint := !g.found.Unverified && g.needed.unseen == 0 && u.unlisted == nil
 	for _, e := range u.Files {
 		folded := filename.Fold(e.Name)
-		ending := path.Ext(folded)
-		always := vectors && ending == ".bin"
+		always := vectors && path.Ext(folded) == ".bin"
 		if g.removed.has(e.Name) && !always {
 			continue
 		}
 		unexplained[folded] = true
-		if ending != ".parquet" && ending != ".bin" {
-			continue
-		}
-		if g.isOwn(e) && g.needed.unseen == 0 && u.unlisted == nil && !always {
+		if g.isOwn(e) && trustsCheckpoint && !always {
 			continue
 		}
 		sought[e.Name] = e.ModTime
@@ -52,7 +50,14 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		return nil
 	}
 	lost := newUnremoved(func(name string) bool { return unexplained[filename.Fold(name)] })
+	first, err := g.firstCheckpoint(ctx)
+	if err != nil {
+		return err
+	}
 	for c, err := range g.expiredCommits(ctx, earliest.Add(-tombstoneSlack)) {
+		if err == nil && first != nil && c.Version == first.version+1 {
+			err = lost.followCheckpoint(ctx, g.store, first)
+		}
 		// The commit may show that a checkpoint has lost any of these files. If no checksum file speaks against that,
 		// the search fails, so that the caller doesn't go on to delete the commit.
 		if refusal.Is(err) && !g.found.Unverified {
@@ -73,7 +78,8 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 				delete(sought, name)
 			}
 		}
-		if len(sought) == 0 && len(lost.files) == 0 {
+		mayBeRestored := g.found.Unverified // by a later commit, whose add the checkpoint has lost
+		if len(sought) == 0 && len(lost.files) == 0 && !mayBeRestored {
 			break
 		}
 	}
@@ -88,6 +94,21 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		return g.needed.has(e.Name) || len(lost.files) > 0 && !g.removed.has(e.Name)
 	})
 	return nil
+}
+
+// firstCheckpoint returns the oldest checkpoint of a log that has been cleaned, or nil. It is the only record of the
+// files from before the commits.
+func (g *garbage) firstCheckpoint(ctx context.Context) (*listedCheckpoint, error) {
+	var sets checkpointSets
+	for e, f := range (&logCleaner{store: g.store}).logFiles(ctx) {
+		if f.err != nil || e.Name == deltalog.CommitName(0) {
+			return nil, f.err
+		}
+		if names := sets.add(e.Name, f.logFile); names != nil {
+			return &listedCheckpoint{version: f.version, names: names}, nil
+		}
+	}
+	return nil, nil
 }
 
 // expiredCommits yields the commits from a time on, up to the oldest version that is kept. One that is cleaned up

@@ -59,7 +59,7 @@ func TestFilesBehindLinksStay(t *testing.T) {
 	defer store.Close()
 	later := maintenance.FilesOptions{Now: time.Now().Add(30 * day)}
 	for _, s := range []logstore.Store{store, walkingWrapper{store, store}} {
-		u, err := maintenance.FindUnused(t.Context(), deltalog.Open(s, deltalog.Options{}), later)
+		u, err := findWhateverTheName(t.Context(), deltalog.Open(s, deltalog.Options{}), later)
 		must(err)
 		if len(u.Files) != 1 || u.Files[0].Name != "archive/unused" {
 			t.Errorf("unused in a %T: %v", s, u.Files)
@@ -105,7 +105,7 @@ func TestInvalidPropertiesStopOnlyDeletions(t *testing.T) {
 		t.Error(err)
 	}
 	_, cleaning := maintenance.CleanLog(t.Context(), table.log, maintenance.LogOptions{})
-	_, finding := maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{})
+	_, finding := findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{})
 	for _, err := range []error{cleaning, finding} {
 		if err == nil || !strings.Contains(err.Error(), `is "168h", but must be an interval such as`) {
 			t.Errorf("got %v", err)
@@ -118,7 +118,7 @@ func TestVacuumOnAFullDiskAsksForSpace(t *testing.T) {
 	table.put("unused")
 	full := storetest.Faulty(table.store, storetest.OnCall(storetest.Put, 1, storetest.Fail(syscall.ENOSPC)))
 	log := deltalog.Open(walkingWrapper{full, table.store}, deltalog.Options{})
-	unused := must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: start.Add(8 * day)}))
+	unused := must(findWhateverTheName(t.Context(), log, maintenance.FilesOptions{Now: start.Add(8 * day)}))
 	deleted, _, err := unused.Delete(t.Context())
 	if deleted != 0 || !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "needs a little space") {
 		t.Errorf("%d files deleted: %v", deleted, err)

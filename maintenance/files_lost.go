@@ -1,14 +1,17 @@
 package maintenance
 
 import (
+	"context"
+	"errors"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // An unremoved follows the commits before a checkpoint. It has the files that they have added, and not removed since.
-// If the checkpoint lacks such a file, it has lost the file. This needs no checksum file, and no further request.
+// If the checkpoint lacks such a file, it has lost the file. This needs no checksum file.
 type unremoved struct {
 	matters func(name string) bool // chooses the files that the checkpoint lacks
 	files   map[string]addedFile   // by path
@@ -38,15 +41,35 @@ func (u *unremoved) follow(c *deltalog.Commit) error {
 		if err != nil {
 			return err
 		}
-		key := action.CanonicalPath(a.Path)
-		delete(u.files, key)
-		for _, name := range namedBy(a.Path, a.DeletionVector) {
-			if u.matters(name) {
-				u.files[key] = addedFile{c.Version, append(u.files[key].names, name)}
-			}
-		}
+		u.add(c.Version, a.Path, a.DeletionVector)
 	}
 	return nil
+}
+
+// followCheckpoint moves on to a checkpoint. A damaged or deleted one shows only some files, or none.
+func (u *unremoved) followCheckpoint(ctx context.Context, store logstore.Store, c *listedCheckpoint) error {
+	if u.next != c.version+1 {
+		clear(u.files)
+	}
+	u.next = c.version + 1
+	err := visitCheckpoint(ctx, store, c.names, func(r record) error {
+		u.add(c.version, r.path, r.vector)
+		return nil
+	})
+	if isDamage(err) || errors.Is(err, logstore.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+func (u *unremoved) add(version int64, path string, vector *action.DeletionVector) {
+	key := action.CanonicalPath(path)
+	delete(u.files, key)
+	for _, name := range namedBy(path, vector) {
+		if u.matters(name) {
+			u.files[key] = addedFile{version, append(u.files[key].names, name)}
+		}
+	}
 }
 
 // names returns the sorted names of the files.
@@ -77,7 +100,7 @@ func (g *garbage) keepLost(names []string) {
 		g.needed.put(name)
 	}
 	g.found.warn("a checkpoint lacks files that commits have added and none has removed (%s, %d in all). Readers miss "+
-		"their rows, or see deleted rows if they are deletion vectors. The vacuum keeps the files until the log is "+
-		"cleaned. To repair the table, move the checkpoints that lack them out of the log. To accept it as it reads "+
-		"now, delete these files", names[0], len(names))
+		"their rows, or see deleted rows if they are deletion vectors. The vacuum keeps the files. To repair the "+
+		"table, move the checkpoints that lack them out of the log. To accept it as it reads now, delete these "+
+		"files", names[0], len(names))
 }

@@ -51,9 +51,9 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 	}{
 		{name: "another writer's file", file: "a.parquet", steps: "vacuum tidy"},
 		{name: "a damaged path", file: own, instead: "x" + own, steps: "vacuum tidy"},
-		// FindUnused has no reason to read the commits that have added these.
-		{name: "a restored file", file: "a.parquet", restored: true, steps: "tidy"},
-		{name: "an own file", file: own, steps: "tidy"},
+		{name: "an own file", file: own, steps: "vacuum tidy"},
+		{name: "a file without an ending", file: "a", steps: "vacuum tidy"},
+		{name: "a restored file", file: "a.parquet", restored: true, steps: "vacuum tidy"},
 	} {
 		for step := range strings.FieldsSeq(tt.steps) {
 			t.Run(tt.name+"/"+step, func(t *testing.T) {
@@ -65,6 +65,9 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 					table.commit(table.written(tt.file))
 				}
 				table.lossyCheckpoint(t, tt.file, tt.instead)
+				for version := range len(table.versions) + 4 { // a missing file would cause a search by itself
+					table.put(fmt.Sprint("f", version))
+				}
 				for range 3 { // later rounds must not forget it
 					table.expireAll()
 					found, err := irreversibleSteps[step](t.Context(), table)
@@ -86,6 +89,25 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestVacuumKeepsAFileThatOnlyAnOlderCheckpointHas(t *testing.T) {
+	table := newTable(t, nil)
+	own := filename.New("t", "", 0)
+	removed := filename.New("t", "", 1)
+	table.commit(table.written(own), table.written(removed))
+	table.play(t, "commit copy")
+	table.expireAll()
+	table.doSteps("log")
+	table.expect(false, deltalog.CommitName(1))
+	table.commit(table.remove(removed))
+	table.lossyCheckpoint(t, own, "")
+	table.expireAll()
+	if u := table.vacuum(t); !errors.Is(u.Warning, maintenance.ErrInconsistent) {
+		t.Errorf("the warning is %v", u.Warning)
+	}
+	table.expect(true, own)
+	table.expect(false, removed)
 }
 
 const fileOfVectors = "deletion_vector_00000000-0000-0000-0000-000000000000.bin"

@@ -1,6 +1,7 @@
 package maintenance_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,14 +11,29 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// unused returns the names of the files that may be deleted.
+// findWhateverTheName is FindUnused without the rule for people's files. So no test of another rule passes only because
+// its files have short names.
+func findWhateverTheName(
+	ctx context.Context, log *deltalog.Log, o maintenance.FilesOptions,
+) (*maintenance.Unused, error) {
+	u, err := maintenance.FindUnused(ctx, log, o)
+	if err == nil {
+		u.Files = append(u.Files, u.Kept...)
+		slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return u, err
+}
+
+// unused returns the names of the files that no version needs.
 func (t *testTable) unused(o maintenance.FilesOptions) (names []string) {
 	t.t.Helper()
 	o.Now = t.now
-	u, err := maintenance.FindUnused(context.Background(), t.log, o)
+	u, err := findWhateverTheName(context.Background(), t.log, o)
 	if err != nil {
 		t.t.Fatal(err)
 	}
@@ -68,7 +84,7 @@ func TestFilesOfRetainedVersionsStay(t *testing.T) {
 					t.Fatal(err)
 				}
 			case "delete":
-				u, err := maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: table.now})
+				u, err := findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{Now: table.now})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -114,7 +130,7 @@ func TestRemovedFilesWait(t *testing.T) {
 		after time.Duration
 		want  int
 	}{{time.Hour, 1}, {7*day - time.Hour, 1}, {8 * day, 0}} {
-		u, err := maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: removed.Add(tt.after)})
+		u, err := findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{Now: removed.Add(tt.after)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +193,7 @@ func TestFilesThatWereCommittedSinceAreKept(t *testing.T) {
 	table.put("f1")
 	table.put("x")
 	table.at(table.now.Add(30 * day))
-	u, err := maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: table.now})
+	u, err := findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{Now: table.now})
 	if err != nil || len(u.Files) != 2 {
 		t.Fatalf("%+v, %v", u, err)
 	}

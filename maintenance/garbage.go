@@ -295,7 +295,6 @@ var (
 // isPrefixedFile reports whether a name is that of deletion vectors or change data, in the table's directory or under a
 // random prefix. A copy in another directory is somebody's backup.
 func isPrefixedFile(m *action.Metadata, name string) bool {
-	const usualPrefix = 2
 	match := prefixedFile.FindStringSubmatch(name)
 	return match != nil && len(match[1]) <= max(usualPrefix, len(deletionvector.PrefixFor(m)))
 }

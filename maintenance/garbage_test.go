@@ -106,9 +106,9 @@ func TestFamiliarNameFromAnotherTimeIsForeign(t *testing.T) {
 	table.put("export")
 	table.expireAll()
 	for _, want := range [][]string{{fileOfVectors, "export"}, {"export"}} {
-		u := must(maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: table.now}))
-		if !slices.Equal(u.Foreign, want) {
-			t.Errorf("foreign: %q, want %q", u.Foreign, want)
+		u := must(findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{Now: table.now}))
+		if unproven := append(u.Foreign, namesOf(u.Kept)...); !slices.Equal(unproven, want) {
+			t.Errorf("foreign or kept: %q, want %q", unproven, want)
 		}
 		must(0, table.store.Delete(t.Context(), want[0])) // the next search can end before the last commit
 	}
@@ -132,7 +132,7 @@ func TestReaderThatBeginsDuringAVacuumKeepsItsFiles(t *testing.T) {
 		}
 		table := tableWithGarbage(t)
 		o := maintenance.FilesOptions{Now: table.now, Reading: reading}
-		if _, _, err := must(maintenance.FindUnused(t.Context(), table.log, o)).Delete(t.Context()); err != nil {
+		if _, _, err := must(findWhateverTheName(t.Context(), table.log, o)).Delete(t.Context()); err != nil {
 			t.Error(err)
 		}
 		table.expect(version == 0, "f0")
@@ -200,7 +200,7 @@ func TestDeletionThatMayStillHappenKeepsItsNotice(t *testing.T) {
 func TestStoreWithoutAWalkIsNotSearched(t *testing.T) {
 	table := tableWithGarbage(t)
 	log := deltalog.Open(struct{ logstore.Store }{table.store}, deltalog.Options{})
-	if u, err := maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{}); err == nil {
+	if u, err := findWhateverTheName(t.Context(), log, maintenance.FilesOptions{}); err == nil {
 		t.Errorf("%+v", u)
 	}
 	if name, err := maintenance.FirstFile(t.Context(), log); name != "" || err != nil {

@@ -54,6 +54,10 @@ type CleanedLog struct {
 // has a wrong sum that later ones may have copied, the log stays until a checkpoint with a right one has expired. After
 // an error or a crash, the next call goes on.
 //
+// If a checkpoint has no checksum file, CleanLog also reads the expired commits from the checkpoint before it on. If
+// the checkpoint that stays has lost a file or a deletion vector, or has a file that they removed, CleanLog deletes
+// nothing, and fails with [deltalog.ErrMismatch].
+//
 // If the store refuses a file, CleanLog deletes the others as far as that is safe, and returns both their count and an
 // error.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
@@ -229,12 +233,7 @@ func (c *logCleaner) checkpointFor(
 	ctx context.Context, log *deltalog.Log, version int64,
 ) (_ int64, hasClassic bool, _ error) {
 	const tries = 8 // checkpoints that may be damaged
-	type stored struct {
-		version int64
-		names   []string
-	}
-	var newest []stored
-	var sets checkpointSets
+	var older olderLog
 	classic := map[int64]bool{}
 	first := version // the oldest version that has a file
 	for e, f := range c.logFiles(ctx) {
@@ -248,11 +247,9 @@ func (c *logCleaner) checkpointFor(
 		if n, ok := checkpoint.ParseName(path.Base(e.Name)); ok && n.UUID == "" {
 			classic[n.Version] = true
 		}
-		if names := sets.add(e.Name, f.logFile); names != nil {
-			newest = append(newest, stored{f.version, slices.Clone(names)})
-			newest = newest[max(0, len(newest)-tries):]
-		}
+		older.add(e, f.logFile)
 	}
+	newest := older.checkpoints[max(0, len(older.checkpoints)-tries):]
 	var choice baseChoice
 	for _, s := range slices.Backward(newest) {
 		if s.version == first && classic[s.version] { // no deletion relies on it
@@ -267,6 +264,11 @@ func (c *logCleaner) checkpointFor(
 		}
 		if i.Mismatch != nil { // later checksum files copy the wrong sum, and only the expired commits explain it
 			if copied, err := c.hasChecksumAfter(ctx, s.version); copied || err != nil {
+				return 0, false, err
+			}
+		}
+		if expired := older.unvouched(s, i); expired != nil {
+			if err := expired.compare(ctx, log, c.found); err != nil {
 				return 0, false, err
 			}
 		}

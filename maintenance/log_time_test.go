@@ -53,6 +53,7 @@ func TestCommitsFromBeforeInCommitTimestampsAreOld(t *testing.T) {
 		name := deltalog.CommitName(2)
 		table.putAll(fileSet{name: []byte(first + "\n")})
 		table.store.SetModTime(name, start)
+		must(0, table.store.Delete(t.Context(), "f1")) // the commit no longer removes it
 		table.doSteps("log")
 		table.expect(false, deltalog.CommitName(1))
 		table.expect(true, name)

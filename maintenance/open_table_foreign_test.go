@@ -59,8 +59,8 @@ func TestFileWhoseTombstoneHasExpired(t *testing.T) {
 			time.Sleep(day)
 		}
 		unused := must(s.UnusedFiles(t.Context()))
-		if len(unused.Files) != 2 || !slices.Equal(unused.Foreign, []string{"reused.parquet"}) {
-			t.Errorf("of %v, these are foreign: %q", unused.Files, unused.Foreign)
+		if len(unused.Files) != 1 || !slices.Equal(namesOf(unused.Kept), []string{"reused.parquet"}) {
+			t.Errorf("%v are unused, and %v are kept", unused.Files, unused.Kept)
 		}
 	})
 }

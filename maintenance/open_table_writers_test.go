@@ -151,8 +151,8 @@ func TestFilesThatResembleThoseOfTheTable(t *testing.T) {
 		}
 		time.Sleep(day)
 		unused := must(s.UnusedFiles(t.Context()))
-		if len(unused.Files) != len(own)+len(foreign) || !slices.Equal(unused.Foreign, foreign) {
-			t.Errorf("of %v, these are foreign: %q", unused.Files, unused.Foreign)
+		if len(unused.Files) != len(own) || len(unused.Foreign) > 0 || !slices.Equal(namesOf(unused.Kept), foreign) {
+			t.Errorf("of %v, these are foreign: %q; %v are kept", unused.Files, unused.Foreign, unused.Kept)
 		}
 	})
 }

@@ -94,7 +94,7 @@ func TestRefusedDeletionLeavesNoMisleadingGap(t *testing.T) {
 				t.Errorf("the checkpoint that stays: %v", err)
 			}
 			// This retention reaches back before the log.
-			must(maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: start}))
+			must(findWhateverTheName(t.Context(), table.log, maintenance.FilesOptions{Now: start}))
 
 			must(0, table.cleanHolding(func(string) bool { return false }))
 			for v := range int64(9) {
@@ -190,7 +190,7 @@ func TestUnverifiedSearchNeedsTheExpiredCommits(t *testing.T) {
 	must(maintenance.Checkpoint(t.Context(), table.log, maintenance.CheckpointOptions{NoChecksum: true}))
 	table.step(100 * day)
 	log := table.denying(deltalog.CommitName(1), storetest.Get, storetest.Open)
-	u, err := maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: table.now})
+	u, err := findWhateverTheName(t.Context(), log, maintenance.FilesOptions{Now: table.now})
 	if !errors.Is(err, logstore.ErrDenied) {
 		t.Errorf("%+v, %v", u, err)
 	}
@@ -230,7 +230,7 @@ func TestIncompleteWalkSparesOtherTables(t *testing.T) {
 		table.put(name)
 	}
 	log := deltalog.Open(cutWalk{table.store}, deltalog.Options{})
-	u := must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{Now: start.Add(100 * day)}))
+	u := must(findWhateverTheName(t.Context(), log, maintenance.FilesOptions{Now: start.Add(100 * day)}))
 	if len(u.Files) != 1 || u.Files[0].Name != "p=1/unused" || !errors.Is(u.Warning, logstore.ErrDenied) {
 		t.Errorf("%v, %v", u.Files, u.Warning)
 	}
@@ -247,7 +247,7 @@ func onDisk(t *testing.T, table *testTable) (dir string, find func() (*maintenan
 	}
 	return dir, func() (*maintenance.Unused, error) {
 		later := maintenance.FilesOptions{Now: time.Now().Add(100 * day)}
-		return maintenance.FindUnused(t.Context(), deltalog.Open(store, deltalog.Options{}), later)
+		return findWhateverTheName(t.Context(), deltalog.Open(store, deltalog.Options{}), later)
 	}
 }
 

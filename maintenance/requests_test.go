@@ -11,7 +11,7 @@ import (
 func TestRequestsForAHealthyTable(t *testing.T) {
 	type limits = map[string]int64 // deletions are free
 	for script, limits := range map[string]limits{
-		"copy commit | commit copy commit":                    {"checkpoint": 9, "log": 13, "tidy": 53, "vacuum": 19},
+		"copy commit | commit copy commit":                    {"checkpoint": 9, "log": 17, "tidy": 57, "vacuum": 19},
 		"sum commit sum | commit sum":                         {"checkpoint": 12, "log": 13, "tidy": 38, "vacuum": 23},
 		"sum copy commit sum | commit sum copy commit sum":    {"checkpoint": 10, "log": 13, "tidy": 55, "vacuum": 21},
 		"sum commit copy commit sum | commit copy commit sum": {"checkpoint": 12, "log": 22, "tidy": 72, "vacuum": 25},

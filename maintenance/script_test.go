@@ -210,7 +210,7 @@ var irreversibleSteps = map[string]step{
 		return done.Findings, nil
 	},
 	"vacuum": func(ctx context.Context, t *testTable) (maintenance.Findings, error) {
-		unused, err := maintenance.FindUnused(ctx, t.log, maintenance.FilesOptions{Now: t.now})
+		unused, err := findWhateverTheName(ctx, t.log, maintenance.FilesOptions{Now: t.now})
 		if err != nil {
 			return maintenance.Findings{}, err
 		}

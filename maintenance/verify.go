@@ -18,8 +18,9 @@ import (
 // An inspection is what is known about a checkpoint that was read to its end.
 type inspection struct {
 	deltalog.Verification
-	size  *deltalog.Size
-	sound bool // a deletion may rely on the checkpoint. A mismatch then means that the checksum file is wrong.
+	size     *deltalog.Size
+	metadata *action.Metadata
+	sound    bool // a deletion may rely on the checkpoint. A mismatch then means that the checksum file is wrong.
 }
 
 // inspect reads a checkpoint, compares it with a checksum file, and notes the result in found. needed is that of
@@ -50,7 +51,8 @@ func inspect(
 		return inspection{}, err
 	}
 	found.note(v)
-	return inspection{Verification: v, size: content.Size, sound: v.Mismatch == nil || !v.Mismatch.CheckpointWrong}, nil
+	sound := v.Mismatch == nil || !v.Mismatch.CheckpointWrong
+	return inspection{Verification: v, size: content.Size, metadata: content.Metadata, sound: sound}, nil
 }
 
 // A baseChoice chooses the checkpoint on which a deletion relies. It is offered the newest one first.

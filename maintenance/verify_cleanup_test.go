@@ -81,7 +81,7 @@ func TestCleanUpLeavesAChecksumFile(t *testing.T) {
 }
 
 func TestCleanUpConfirmsNoUnverifiedCheckpoint(t *testing.T) {
-	table, last := partlyExpired(t, "brokenSum commit lose | commit")
+	table, last := partlyExpired(t, "brokenSum commit lose vacuumed | commit")
 	table.doSteps("log")
 	if table.has(checksumName(last)) {
 		t.Errorf("a checksum file confirms the loss:\n%s", table.names())

@@ -311,7 +311,7 @@ func TestCleanNamesFilesAndAsks(t *testing.T) {
 		{name: "script", deletes: true},
 	} {
 		dir := copyOf(t, eventsTable)
-		orphan := filepath.Join(dir, "orphan.parquet")
+		orphan := filepath.Join(dir, orphanName)
 		if err := os.WriteFile(orphan, nil, 0o666); err != nil {
 			t.Fatal(err)
 		}
@@ -320,7 +320,7 @@ func TestCleanNamesFilesAndAsks(t *testing.T) {
 			atTerminal(t.Context(), tt.terminal, append([]string{"clean", dir, "--files"}, tt.flags...)...)
 		_, err := os.Stat(orphan)
 		if (err != nil) != tt.deletes || (code == exitDone) != tt.deletes ||
-			!strings.Contains(out+stderr, "orphan.parquet\n") {
+			!strings.Contains(out+stderr, orphanName+"\n") {
 			t.Errorf("%s: exit %d, %v, %s%s", tt.name, code, err, out, stderr)
 		}
 	}

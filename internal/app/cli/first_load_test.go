@@ -101,15 +101,17 @@ func TestTextBeforeJSON(t *testing.T) {
 	s.run("append t csv.json --create", exitDone, "is read as CSV")
 }
 
-func TestFilesOfUsersStayUntilTheyConfirm(t *testing.T) {
+func TestFilesOfUsersStay(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": "id\n1\n"})
 	s.run("append t a.csv --create", exitDone)
+	s.run("read t -o t/export.parquet", exitDone)
 	s.write("t/notes.txt", []byte("keep"))
-	s.write("t/part-0.snappy.parquet", []byte("x"))
+	s.write("t/"+orphanName, []byte("x"))
 	makeOld(t, "t")
-	s.run("clean t --files --json", exitDone, `"bytes":1,"names":["part-0.snappy.parquet"]`, `"kept":["notes.txt"]`)
-	s.run("vacuum t", exitDone, "are kept", "notes.txt", "deleted 0 files")
-	s.run("clean t --files --yes", exitDone, "notes.txt data: deleted 1 file")
+	const kept = `"kept":["export.parquet","notes.txt"]`
+	s.run("clean t --files --dry-run --json", exitDone, `"bytes":1,"names":["`+orphanName+`"]`, kept)
+	s.run("vacuum t", exitDone, "are kept", "notes.txt", "deleted 1 file")
+	s.run("clean t --files --yes --json", exitDone, `"data":{"files":0,`, kept)
 }
 
 func TestURLsAndOccupiedDirectories(t *testing.T) {

@@ -9,12 +9,15 @@ import (
 	"time"
 )
 
+// orphanName is a name that Delta Kernel gives to data files.
+const orphanName = "0f8fad5b-d9cb-469f-a165-70867728950e.parquet"
+
 func TestCheckpointAndClean(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(eventsTable)); err != nil {
 		t.Fatal(err)
 	}
-	orphan := filepath.Join(dir, "orphan.parquet")
+	orphan := filepath.Join(dir, orphanName)
 	if err := os.WriteFile(orphan, nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +39,7 @@ func TestCheckpointAndClean(t *testing.T) {
 	}
 	run("data: would delete 1 file,", "clean", dir, "--files", "--dry-run")
 	makeOld(t, dir)
-	run("orphan.parquet\npart-", "clean", dir, "--files", "--dry-run")
+	run(orphanName+"\npart-", "clean", dir, "--files", "--dry-run")
 	run("data: would delete 2 files", "clean", dir, "--files", "--dry-run") // the other one was removed from the table
 	run("log: would delete 8 files", "clean", dir, "--dry-run")
 	run(`{"dryRun":false,"log":{"disabled":false,"oldest":4,"files":8,`, "clean", dir, "--files", "--json")

@@ -71,14 +71,13 @@ func TestVacuumKeepsWhatTheRetentionKeeps(t *testing.T) {
 		age(name, 20*day) // a removed file counts from its removal
 	}
 	for name, d := range map[string]time.Duration{"t/old": 8 * day, "t/recent": 6 * day, "t/new": time.Minute} {
-		if err := os.WriteFile(name, nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		name += "=1/" + orphanName
+		s.write(name, nil)
 		age(name, d)
 	}
-	s.run("vacuum t --yes", exitDone, "old data: deleted 1 file,")
+	s.run("vacuum t --yes", exitDone, "old=1/", "data: deleted 1 file,")
 	s.run("alter t --set 'delta.deletedFileRetentionDuration=0 hours'", exitDone)
-	s.run("vacuum t --yes", exitDone, "recent data: deleted 1 file,")
+	s.run("vacuum t --yes", exitDone, "recent=1/", "data: deleted 1 file,")
 	s.run("read t --version 1", exitDone, "ann")
 }
 

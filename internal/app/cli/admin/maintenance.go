@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
-	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
@@ -95,7 +93,7 @@ type dataJSON struct {
 	Names []string `json:"names,omitempty"`
 	// Foreign are those of Names and Kept that may belong to something other than the table.
 	Foreign []string `json:"foreign,omitempty"`
-	// Kept are unused files that no Delta writer would make. They stay, because nobody confirmed their deletion.
+	// Kept are unused files that no Delta writer would make. They stay.
 	Kept []string `json:"kept,omitempty"`
 
 	Waiting   int        `json:"waiting,omitempty"`   // files that were removed from the table, and stay for some time
@@ -121,9 +119,10 @@ needs a checkpoint of that age for this: see deltaskip checkpoint.
 With --files it also deletes data files that the table no longer needs, as VACUUM does: files that
 were removed from the table, and files that were never committed, once they are older than
 delta.deletedFileRetentionDuration (a week if it isn't set). Older versions of the table then can't
-be queried any more. It names these files, and first warns of those that may belong to something
-else. On a terminal it asks first, unless you add --yes. Without a terminal or --yes, it keeps the
-files that no Delta writer would make, such as report.docx, and names them.`,
+be queried any more. It names these files. On a terminal it asks first, unless you add --yes.
+
+Unlike VACUUM, it keeps the files that no Delta writer would make, such as report.docx or
+export.parquet, and names them.`,
 		Example: `  deltaskip clean ./events --files --dry-run
   deltaskip clean ./events`,
 		Args: base.OneTable,
@@ -171,12 +170,7 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 			return nil, err
 		}
 		a.Warn(unused.Warning)
-		var kept []string
-		if !f.DryRun && !f.Yes && a.Answers == nil {
-			kept = keepUserFiles(unused)
-		}
 		out.Data = newDataJSON(unused)
-		out.Data.Kept = kept
 	}
 	if !f.DryRun && !a.WantsJSON() { // otherwise the answer has the warning
 		a.Notes(out.Data.printForeign)
@@ -218,26 +212,18 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 	return out, err
 }
 
-// writersFile matches the names that Delta writers give to files.
-var writersFile = regexp.MustCompile(`\.parquet(?:#\d+)?$` + // delta-rs adds a number during an upload
-	`|(?:^|/)deletion_vector_[^/]+\.bin$` +
-	`|(?:^|/)\.[^/]+\.tmp$` + // an incomplete upload
-	`|(?:^|/)\d{8}_\d{6}_\d{5}_\w{5}[-_][-0-9a-f]{36}$`) // Trino: the id of a query, and a UUID
-
-// keepUserFiles takes the foreign files that no Delta writer would make off the list, and returns their sorted names.
-func keepUserFiles(unused *maintenance.Unused) []string {
-	kept := slices.DeleteFunc(slices.Sorted(slices.Values(unused.Foreign)), writersFile.MatchString)
-	unused.Files = slices.DeleteFunc(unused.Files, func(e logstore.Entry) bool { return inSorted(kept, e.Name) })
-	return kept
-}
-
 func inSorted(names []string, name string) bool {
 	_, found := slices.BinarySearch(names, name)
 	return found
 }
 
 func newDataJSON(unused *maintenance.Unused) dataJSON {
-	out := dataJSON{Files: int64(len(unused.Files)), Foreign: unused.Foreign}
+	out := dataJSON{Files: int64(len(unused.Files)), Foreign: slices.Clone(unused.Foreign)}
+	for _, e := range unused.Kept {
+		out.Kept = append(out.Kept, e.Name)
+	}
+	out.Foreign = append(out.Foreign, out.Kept...)
+	slices.Sort(out.Foreign)
 	for _, e := range unused.Files {
 		out.Names = append(out.Names, e.Name)
 		out.Bytes += e.Size
@@ -259,7 +245,7 @@ func (c *cleanJSON) verb() string {
 func (c *cleanJSON) printLog(w *bufio.Writer) {
 	switch l := c.Log; {
 	case c.LogKept:
-		fmt.Fprintln(w, "log: nothing is deleted, because it is inconsistent; clean without --files goes on anyway")
+		fmt.Fprintln(w, "log: nothing is deleted, because it is inconsistent")
 	case l.Disabled:
 		fmt.Fprintln(w, "log: nothing is deleted, because delta.enableExpiredLogCleanup is false")
 	case l.Files == 0:
@@ -284,7 +270,7 @@ func printNames(w *bufio.Writer, names []string, limit int) {
 func (d *dataJSON) printForeign(w *bufio.Writer) {
 	if len(d.Kept) > 0 {
 		base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No Delta writer makes such files, so "+
-			"they are kept. VACUUM deletes them, and so does clean --files --yes:",
+			"they are kept. Another engine's VACUUM deletes them:",
 			base.Count(len(d.Kept), "file may", "files may")))
 		printNames(w, d.Kept, shownNames)
 		fmt.Fprintln(w)
@@ -293,8 +279,8 @@ func (d *dataJSON) printForeign(w *bufio.Writer) {
 	if len(deleted) == 0 {
 		return
 	}
-	base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No recent version had them, and deltaskip "+
-		"hasn't written them for it. Like VACUUM, clean --files deletes them:",
+	base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No recent version had them, and they have "+
+		"the names of another Delta writer's files. Like VACUUM, clean --files deletes them:",
 		base.Count(len(deleted), "file may", "files may")))
 	printNames(w, deleted, shownNames)
 	fmt.Fprintln(w)
