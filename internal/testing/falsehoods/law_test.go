@@ -82,7 +82,8 @@ var routes = []struct {
 	{"update", func(c call) (result, error) { return c.table.Update(c.ctx, c.where, setMark) }},
 	{"upsert", func(c call) (result, error) { return deltaskip.UpsertRows(c.ctx, c.table, c.rows, "ID") }},
 	{"overwrite", func(c call) (result, error) {
-		return c.table.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where}, noRows)
+		acceptAll := func(result) error { return nil } // so it goes on after a conflict, as the other routes do
+		return c.table.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where, Confirm: acceptAll}, noRows)
 	}},
 	{"delete in a transaction", func(c call) (result, error) {
 		return c.transact(func(tx *deltaskip.Tx) (result, error) { return tx.Delete(c.ctx, c.where) })
