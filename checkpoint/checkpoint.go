@@ -96,7 +96,8 @@ type parquetFile struct {
 }
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
-// The names are relative to the table, so they begin with "_delta_log/".
+// The names are relative to the table, so they begin with "_delta_log/". Open fails if a part is missing or repeated,
+// or belongs to another checkpoint.
 //
 // Open reads their footers. For a V2 checkpoint it also reads the sidecar actions, and the footers of the sidecars.
 // The sidecars in which [Write] keeps tombstones are only opened by the calls that read them.
@@ -162,6 +163,9 @@ func (c *Checkpoint) openSidecars(ctx context.Context, names []string) error {
 // openTop opens the top-level files. Even with an error it returns the files that it has opened.
 func openTop(ctx context.Context, store logstore.Store, names []string, o Options) (c *Checkpoint, err error) {
 	c = &Checkpoint{o: o.withDefaults(), store: store}
+	if err := checkComplete(names); err != nil {
+		return c, err
+	}
 	if len(names) == 1 && strings.HasSuffix(names[0], ".json") {
 		c.text, err = openText(ctx, store, names[0], c.o.MaxJSONBytes)
 		if err == nil {

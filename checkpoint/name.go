@@ -1,7 +1,9 @@
 package checkpoint
 
 import (
+	"errors"
 	"fmt"
+	"path"
 	"strconv"
 	"strings"
 
@@ -69,4 +71,39 @@ func (n Name) String() string {
 		return fmt.Sprintf("%020d.checkpoint.%s.parquet", n.Version, n.UUID)
 	}
 	return fmt.Sprintf("%020d.checkpoint.parquet", n.Version)
+}
+
+// checkComplete returns an error unless names are the top-level files of one checkpoint, each once. Nothing inside the
+// files shows that a part is missing, so the table would seem to have fewer files.
+func checkComplete(names []string) error {
+	if len(names) == 0 {
+		return errors.New("checkpoint: no file is named: pass the checkpoint's file, or all of its parts")
+	}
+	first, _ := ParseName(path.Base(names[0]))
+	if first.Parts == 0 && len(names) == 1 { // a single file may have any name
+		return nil
+	}
+	refuse := func(name, format string, args ...any) error {
+		reason := fmt.Errorf(format+": pass all parts of one checkpoint, each once", args...)
+		return &Error{File: name, RowGroup: -1, Err: reason}
+	}
+	named := make(map[int]bool, len(names))
+	for _, name := range names {
+		n, _ := ParseName(path.Base(name))
+		switch {
+		case n.Parts == 0:
+			return refuse(name, "the file is not a part of a multi-part checkpoint")
+		case n.Version != first.Version || n.Parts != first.Parts || path.Dir(name) != path.Dir(names[0]):
+			return refuse(name, "the file belongs to another checkpoint than %s", names[0])
+		case named[n.Part]:
+			return refuse(name, "part %d is named twice", n.Part)
+		}
+		named[n.Part] = true
+	}
+	for part := 1; part <= first.Parts; part++ {
+		if !named[part] {
+			return refuse(names[0], "part %d of %d is missing", part, first.Parts)
+		}
+	}
+	return nil
 }

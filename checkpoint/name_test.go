@@ -1,6 +1,11 @@
 package checkpoint
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
 
 func TestParseName(t *testing.T) {
 	const v, id = "00000000000000000010", "80a083e8-7026-4e79-81be-64bd76c43a11"
@@ -28,6 +33,49 @@ func TestParseName(t *testing.T) {
 	} {
 		if got, ok := ParseName(s); ok {
 			t.Errorf("ParseName(%q) = %+v, want false", s, got)
+		}
+	}
+}
+
+func TestOpenNeedsEachPartOnce(t *testing.T) {
+	part := func(version int64, part, parts int) string {
+		return logDir + "/" + Name{Version: version, Part: part, Parts: parts}.String()
+	}
+	store, err := logstore.OpenLocal(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	for _, tt := range []struct {
+		names []string
+		want  string
+	}{
+		{nil, "no file is named"},
+		{[]string{part(1, 1, 2)}, "part 2 of 2 is missing"},
+		{[]string{part(1, 1, 3), part(1, 3, 3)}, "part 2 of 3 is missing"},
+		{[]string{part(1, 1, 2), part(1, 1, 2)}, "part 1 is named twice"},
+		{[]string{part(1, 1, 2), part(2, 2, 2)}, "another checkpoint"},
+		{[]string{part(1, 1, 2), part(1, 2, 3)}, "another checkpoint"},
+		{[]string{part(1, 1, 2), "copy/" + part(1, 2, 2)}, "another checkpoint"},
+		{[]string{part(1, 0, 0), part(1, 0, 0)}, "not a part"},
+		{[]string{part(1, 1, 1), part(1, 0, 0)}, "not a part"},
+	} {
+		_, err := Open(t.Context(), store, tt.names, Options{})
+		if err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("Open(%q): %v, want %q", tt.names, err, tt.want)
+		}
+		var last error
+		for _, last = range ReadActions(t.Context(), store, tt.names, Options{}) {
+		}
+		if last == nil || !strings.Contains(last.Error(), tt.want) {
+			t.Errorf("ReadActions(%q): %v, want %q", tt.names, last, tt.want)
+		}
+	}
+	for _, names := range [][]string{
+		{part(1, 0, 0)}, {"exported.parquet"}, {part(1, 1, 1)}, {part(1, 2, 2), part(1, 1, 2)},
+	} {
+		if err := checkComplete(names); err != nil {
+			t.Errorf("%q: %v", names, err)
 		}
 	}
 }
