@@ -1,6 +1,7 @@
 package colstats
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -227,6 +228,9 @@ func (b *Batch) Select(layout *Layout) *Batch {
 
 // places returns where the demands of another layout are in l, or nil if l lacks one.
 func (l *Layout) places(of *Layout) []int {
+	if of == nil {
+		return nil
+	}
 	places := make([]int, len(of.Demands))
 	for i, want := range of.Demands {
 		places[i] = slices.IndexFunc(l.Demands, func(d Demand) bool {
@@ -237,6 +241,17 @@ func (l *Layout) places(of *Layout) []int {
 		}
 	}
 	return places
+}
+
+// check returns an error for a layout for which no batch can be made.
+func (l *Layout) check() error {
+	if l == nil {
+		return errors.New("colstats: the layout is nil: pass the Layout of a program")
+	}
+	if i := slices.IndexFunc(l.Demands, func(d Demand) bool { return d.Column == nil }); i >= 0 {
+		return fmt.Errorf("colstats: demand %d of the layout has no column: pass the Layout of a program", i)
+	}
+	return nil
 }
 
 // chosen returns the batch with some of its columns.

@@ -6,6 +6,10 @@ import "iter"
 // until the next iteration; call Retain to keep it. Iteration stops at the first error.
 func Batches(layout *Layout, files iter.Seq[File], o Options) iter.Seq2[*Batch, error] {
 	return func(yield func(*Batch, error) bool) {
+		if err := layout.check(); err != nil {
+			yield(nil, err)
+			return
+		}
 		b := NewBuilder(layout, o)
 		defer b.Close()
 		flush := func() bool {

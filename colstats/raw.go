@@ -208,6 +208,9 @@ func (r *reader) merge(
 
 // check reports what is wrong with raw for the layout.
 func (raw *Raw) check(layout *Layout) error {
+	if err := layout.check(); err != nil {
+		return err
+	}
 	if raw.Len < 0 || raw.Len > MaxBatchLen {
 		return fmt.Errorf("colstats: a batch of %d files", raw.Len)
 	}

@@ -48,6 +48,10 @@ func BatchesFromRecord(layout *Layout, record arrow.RecordBatch, o Options) iter
 			yield(nil, errors.New("colstats: BatchesFromRecord needs a layout and a record, not nil"))
 			return
 		}
+		if err := layout.check(); err != nil {
+			yield(nil, err)
+			return
+		}
 		plan := planRecord(layout, record.Schema(), o)
 		for from := int64(0); from < record.NumRows(); from += MaxBatchLen {
 			r := recordReader{

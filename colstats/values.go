@@ -1,8 +1,10 @@
 package colstats
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -60,6 +62,12 @@ func BatchFromValues(layout *Layout, n int, values []arrow.Array) (*Batch, error
 // BatchBetween is like [BatchFromValues], for rows whose values aren't known exactly. The values for demand i are
 // between values[i] and upper[i]. If upper[i] is nil, they are exactly values[i].
 func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, error) {
+	if err := layout.check(); err != nil {
+		return nil, err
+	}
+	if len(upper) < len(values) || slices.Contains(values, nil) {
+		return nil, errors.New("colstats: each demand of the layout needs an array of values, and an element of upper")
+	}
 	if len(values) != len(layout.Demands) || n < 0 || n > MaxBatchLen {
 		return nil, fmt.Errorf("colstats: %d rows of %d columns for %d demands", n, len(values), len(layout.Demands))
 	}

@@ -38,6 +38,9 @@ func NewZoneMap(batches []*Batch, mem memory.Allocator) (*Zones, error) {
 	z := &Zones{}
 	var zones []zone
 	for i, b := range batches {
+		if b == nil {
+			return nil, fmt.Errorf("colstats: batch %d is nil", i)
+		}
 		if b.layout != batches[0].layout {
 			return nil, fmt.Errorf("colstats: batch %d has another layout than the first", i)
 		}

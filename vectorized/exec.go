@@ -76,6 +76,9 @@ type register struct {
 
 // start prepares an execution for a batch.
 func (r *execution) start(p *Program, b *colstats.Batch) error {
+	if err := p.checkLayout(b); err != nil {
+		return err
+	}
 	if r.p != p {
 		clear(r.cache)
 	}
@@ -150,12 +153,33 @@ func (r *execution) prepareTest(q *test, c *column, g *register) {
 	}
 }
 
+var (
+	errNilBatch    = errors.New("vectorized: the batch is nil")
+	errOtherLayout = errors.New("vectorized: the batch was made for another layout")
+)
+
+// checkLayout returns an error unless a batch begins with the columns of the program's layout.
+func (p *Program) checkLayout(b *colstats.Batch) error {
+	const advice = "make it with Program.Layout"
+	if b == nil || b.Layout() == nil {
+		return errNilBatch
+	}
+	has := b.Layout().Demands
+	for i, d := range p.layout.Demands {
+		if i == len(has) {
+			return fmt.Errorf("%w: it lacks column %v: %s", errOtherLayout, d.Column, advice)
+		}
+		if has[i].Column != d.Column {
+			return fmt.Errorf("%w: it has %v where %v is demanded: %s", errOtherLayout, has[i].Column, d.Column, advice)
+		}
+	}
+	return nil
+}
+
 // checkFacts returns an error if the facts are too short or of the wrong type, so that kernels never read out of range.
-// The bounds of c, if there are any, must have type want.
 func checkFacts(f *colstats.Facts, c *schema.Column, want arrow.DataType, n int) error {
 	if f.Column != c {
-		return fmt.Errorf("vectorized: the batch was made for another layout: it has %v where %v is demanded",
-			f.Column, c)
+		return fmt.Errorf("%w: it has the facts of %v where %v is demanded", errOtherLayout, f.Column, c)
 	}
 	for _, bitmap := range [...][]uint64{f.Bounded, f.NoNull, f.AllNull, f.MayNaN} {
 		if bitmap != nil && len(bitmap) < (n+63)/64 {

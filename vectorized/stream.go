@@ -220,6 +220,9 @@ func each[T any](
 		}()
 		defer recoverTo(&failure)
 		for b, err := range src {
+			if err == nil && b == nil {
+				err = errNilBatch
+			}
 			failure = err
 			if err != nil {
 				return
@@ -250,6 +253,9 @@ func (p *Program) Prune() func(b *colstats.Batch) []uint64 {
 	pruner := *p
 	pruner.options.Verdicts = false // a file that is kept here may still be excluded by its next column
 	return func(b *colstats.Batch) []uint64 {
+		if p.checkLayout(b) != nil {
+			return nil
+		}
 		s := scratches.Get().(*Scratch)
 		defer s.put()
 		// Reading another column costs far less than the scalar evaluator, and may make that needless.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -222,6 +223,9 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 	if err := s.run.start(p, b); err != nil {
 		return err
 	}
+	if n := p.numReads(); len(dst) < n {
+		return fmt.Errorf("vectorized: dst has %d bitmaps for %d reads: pass one for each read", len(dst), n)
+	}
 	r := &s.run
 	words := (r.n + 63) / 64
 	s.partition = grow(s.partition, words)
@@ -250,6 +254,17 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 	return nil
 }
 
+// numReads returns the number of reads that the program was compiled from.
+func (p *Program) numReads() (n int) {
+	for _, r := range p.reads {
+		n = max(n, r.first+1)
+		if len(r.members) > 0 {
+			n = max(n, int(slices.Max(r.members))+1)
+		}
+	}
+	return n
+}
+
 // grow returns a slice of n elements. It reuses s if s is large enough.
 func grow[T any](s []T, n int) []T {
 	if cap(s) < n {
@@ -271,6 +286,9 @@ func (p *Program) Verdicts(dst []Verdict, b *colstats.Batch, s *Scratch) (err er
 	r, err := p.Eval(b, s)
 	if err != nil {
 		return err
+	}
+	if len(dst) < b.Len() {
+		return fmt.Errorf("vectorized: dst has %d verdicts for %d files: pass one for each file", len(dst), b.Len())
 	}
 	for i := range b.Len() {
 		dst[i] = r.Verdict(i)

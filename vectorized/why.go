@@ -1,6 +1,7 @@
 package vectorized
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -33,6 +34,9 @@ func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err 
 	r := &scratch.run
 	if err := r.start(p, b); err != nil {
 		return Reason{}, true, err
+	}
+	if file < 0 || file >= b.Len() {
+		return Reason{}, true, fmt.Errorf("vectorized: a batch of %d files has no file %d", b.Len(), file)
 	}
 	read, in := r.firstRead(file)
 	if read < 0 {

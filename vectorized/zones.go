@@ -2,6 +2,7 @@ package vectorized
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/deltaskip/deltaskip/colstats"
@@ -131,6 +132,8 @@ func (p *Program) zonesOf(z *colstats.Zones) (may []uint64) {
 	return append(may, 0)
 }
 
+var errNilZones = errors.New("vectorized: the zone map is nil: make it from batches with Program.Layout")
+
 // candidateOut is the result for a candidate.
 type candidateOut[T any] struct {
 	candidate
@@ -144,6 +147,10 @@ func eachCandidate[T any](
 	ctx context.Context, p *Program, z *colstats.Zones, f func(candidate) (T, error), drop func(T),
 ) iter.Seq2[candidateOut[T], error] {
 	return func(yield func(candidateOut[T], error) bool) {
+		if z == nil { // as after Zones.Select for a layout that the batches don't cover
+			yield(candidateOut[T]{}, errNilZones)
+			return
+		}
 		work := func(ctx context.Context, c candidate) (out candidateOut[T], err error) {
 			out.candidate = c
 			if err := ctx.Err(); err != nil || c.batch == nil {
