@@ -11,8 +11,8 @@ import (
 // CompileReads returns the program by which checks compare reads with the files of a table. It keeps every file that
 // one of the reads may cover, and fails if a read can't be parsed or bound. env is as Transaction.Env.
 //
-// A read may have two meanings: see [predicate.BothQuotings] and [predicate.BothCoercions]. The program then covers
-// both, and never has the verdict All.
+// A read may have two meanings: see [predicate.BothQuotings], [predicate.BothCoercions] and
+// [predicate.BothOptimizations]. The program then covers both, and never has the verdict All.
 func CompileReads(
 	metadata *action.Metadata, env predicate.Env, reads []Read, o vectorized.Options,
 ) (*vectorized.Program, error) {
@@ -52,7 +52,7 @@ func (r Read) parse(table *schema.Table, env predicate.Env) parsedRead {
 	if r.batch {
 		e = predicate.BothCoercions(e, table, env)
 	}
-	return parsedRead{written: written, expr: e}
+	return parsedRead{written: written, expr: predicate.BothOptimizations(e, table, env)}
 }
 
 // isWidened reports whether the read has several meanings.

@@ -77,7 +77,10 @@ func (b *binder) addTerm(to *Batch, x Expr, t term) (exact bool, err error) {
 		to.addBetween(b.cast(x, common), lower, upper)
 		return false, nil
 	}
-	if narrow, ok := b.narrowTerm(lower, own); ok {
+	if exact, handled := b.addUnwrappedTerm(to, x, lower); handled {
+		return exact, nil
+	}
+	if narrow, ok := b.narrowTerm(lower, own); ok && !b.rewritesCast(x, common) {
 		to.add(x, narrow)
 	} else {
 		to.add(b.cast(x, common), lower)

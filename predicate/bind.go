@@ -54,6 +54,7 @@ type binder struct {
 	operands      []Expr // the bound operands of the enclosing [ByOperand] nodes
 	// conjuncts has the top-level conjuncts bound so far, before they are cast to boolean.
 	conjuncts []Expr
+	optimizer *optimizer // nil except within [binder.meanings]
 }
 
 // maxDepth limits the depth of trees to bind. One level of the parser can have several of the tree.

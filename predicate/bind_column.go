@@ -179,6 +179,10 @@ func mentioned(list ...Expr) []*schema.Column {
 
 // opaque binds the known arguments of an opaque expression, to find the columns that they use.
 func (b *binder) opaque(e *Opaque) (Expr, error) {
+	if e.around != nil {
+		meanings, err := b.meanings(e.args[0], *e.around)
+		return e.around.join(meanings), err
+	}
 	if e.lambda != nil && e.lambda.function != "" {
 		if call, err := b.lambda(e.lambda); call != nil || err != nil {
 			return call, err

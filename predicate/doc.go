@@ -22,6 +22,9 @@ package predicate
 // Many alternatives of one shape become a [Batch], whose constants are columns. [Statement.WithBatch] makes one from
 // Arrow arrays. [BindAll] and [Gather] find them among reads that are given one by one.
 //
+// Spark's optimizer changes the meaning of a few forms. Binding keeps the plain meaning, unless [BothOptimizations] has
+// marked a condition for a conflict check (optimizer*.go).
+//
 // Invariants:
 //  1. Trees are immutable; binding creates a new tree. Bound trees can be shared without locks.
 //  2. In a bound tree, both sides of a [Compare] and all members of an [In] have the same type. Columns, literals and

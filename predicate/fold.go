@@ -35,7 +35,7 @@ func (b *binder) fold(e Expr) Expr {
 	case nullIn(e) && anyChild(e, isNullLiteral):
 		return &Literal{Value: NullOf(e.Type())} // without evaluating the other operands, which may fail
 	case !b.constant(e):
-		return b.pushIntoCase(e)
+		return b.pushIntoCase(b.optimized(e))
 	}
 	lo, hi, err := Between(e, b.env, nil)
 	if err == nil {

@@ -81,6 +81,11 @@ func (b *binder) unwrap(op CompareOp, x Expr, v Value) Expr {
 	if !ok {
 		return nil
 	}
+	return compareWithFloor(op, x, floor, at)
+}
+
+// compareWithFloor compares x with a value of a wider type, given its floor in the type of x.
+func compareWithFloor(op CompareOp, x Expr, floor Value, at position) Expr {
 	literal := &Literal{Value: floor}
 	switch {
 	case at == same || op == LE && at == between || op == GT && at == between:
