@@ -12,8 +12,7 @@ import (
 // [Checker.admit]. They differ in how they learn what a transaction leaves out about its read version: a Committer
 // reads the log, and an Engine returns an error that names the missing field.
 type writer interface {
-	// describe sets t.now and t.callerWrites, and may complete commitInfo. It rejects a transaction that this writer
-	// can't commit.
+	// describe sets t.now, and may complete commitInfo. It rejects a transaction that this writer can't commit.
 	describe(t *candidate) error
 	// spell returns the transaction with the paths of existing files as the log spells them. It rejects a remove that
 	// it can tell would have no effect.
@@ -31,6 +30,11 @@ type writer interface {
 	markAt(ctx context.Context, txn *Transaction) (*int64, error)
 	// timestampAt returns the in-commit timestamp, or nil if the commit doesn't have to follow it.
 	timestampAt(ctx context.Context, txn *Transaction) (*int64, error)
+	batchLookup
+}
+
+// A batchLookup finds the batches that a transaction's read version has.
+type batchLookup interface {
 	// batchAt returns the last batch of an application, or nil.
 	batchAt(ctx context.Context, txn *Transaction, app string) (*action.Txn, error)
 	// commitOf returns the newest commit up to a version that wrote a batch, or nil if it isn't found.

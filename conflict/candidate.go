@@ -40,7 +40,6 @@ type candidate struct {
 	ignoresSortings bool
 
 	skipsAppends bool  // the winners leave out commits that only add files, see maySkipAppends
-	callerWrites bool  // the caller of an Engine writes the commit, and any manifest
 	newID        bool  // the committer has just made up the transaction id
 	now          int64 // the writer's clock when the transaction was admitted, in milliseconds; 0 in a Checker
 
@@ -85,7 +84,7 @@ type readState struct {
 	// The file actions of the transaction. Rebasing renumbers actions, but only a backfill loses some.
 	adds     fileMap[action.Add]
 	removes  fileMap[action.Remove]
-	split    map[dataFile]bool      // data files that the transaction itself spells as several logFiles
+	split    map[dataFile]bool      // data files that the transaction spells as several logFiles, or may misspell
 	absolute map[string][]*ReadFile // read files with absolute paths, by the last element of the path
 }
 
@@ -177,6 +176,7 @@ func (t *candidate) clone() *candidate {
 	c.actions, c.edited = slices.Clone(t.actions), nil
 	c.vectors = maps.Clone(t.vectors)
 	c.read.files = maps.Clone(t.read.files)
+	c.read.split = maps.Clone(t.read.split)
 	c.read.adds = t.read.adds.clone()
 	c.read.removes = t.read.removes.clone()
 	return &c

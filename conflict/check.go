@@ -54,7 +54,7 @@ type Engine struct {
 // the partition values or statistics in its remove rule that out.
 //
 // The actions get row ids and an in-commit timestamp, and must follow the same rules as those of a [Committer]. Where a
-// Committer would look something up in the log, an error or Result.Caveats says which field to set. Rules about the
+// Committer would look something up in the log, an error says which field to set. Rules about the
 // values in rows, such as constraints, are up to the caller. Paths must be spelled as in the log.
 //
 // # Errors
@@ -140,6 +140,9 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 		return byRows.annotate(err)
 	}
 	if err := c.checkRemovedFiles(ctx, t, w, byRows); err != nil {
+		return err
+	}
+	if err := t.checkReadsDeclared(w, byRows); err != nil {
 		return err
 	}
 	byRows.rebase()

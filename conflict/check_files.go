@@ -227,7 +227,8 @@ func (t *candidate) judgedByPartitionsRead() bool {
 }
 
 // checkPartitionsRead looks for an added file in a partition of which the transaction has read a file. Without a
-// predicate, any new row there may be one that it was looking for. Delta ignores such files, and so does mode Off.
+// predicate, any new row there may be one that it was looking for. For files in other partitions, see
+// [candidate.checkReadsDeclared].
 func (c *Checker) checkPartitionsRead(ctx context.Context, t *candidate, w *winner, byRows *rowCheck) error {
 	p := t.partitionsRead(c)
 	if p == nil {
@@ -247,9 +248,6 @@ func (c *Checker) checkPartitionsRead(ctx context.Context, t *candidate, w *winn
 // partitionsRead returns a probe with a read for each partition that the transaction has read, or nil if none counts.
 // Values are compared by their types, because writers spell them differently.
 func (t *candidate) partitionsRead(c *Checker) *probe {
-	if c.o.Mode == Off {
-		return nil
-	}
 	if t.read.ofPartitions == nil {
 		standIn := &Transaction{Reads: t.partitionReads(), Env: predicate.Env{Zone: c.o.PartitionZone}}
 		if len(standIn.Reads) == 0 {

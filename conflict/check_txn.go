@@ -56,7 +56,7 @@ func (t *candidate) committedBatch(there map[string]*action.Txn) (batch *action.
 
 // checkBatches looks for a batch that the table already had when it was read. A restarted source delivers such a batch
 // again, and its rows would be in the table twice. Batches of later versions are left to checkTxn.
-func (t *candidate) checkBatches(ctx context.Context, w writer) error {
+func (t *candidate) checkBatches(ctx context.Context, w batchLookup) error {
 	if len(t.batches) == 0 || t.txn.ReadVersion < 0 {
 		return t.checkPredecessors(nil)
 	}

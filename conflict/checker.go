@@ -94,7 +94,8 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 
 // Check checks a transaction against the commits after its read version, up to version last, or [Newest]. It is an
 // error if the log lacks one of these commits, or ends before the read version. On error the outcome is undetermined,
-// and the transaction must not be committed.
+// and the transaction must not be committed. If a winner has the transaction's txnId, the error matches
+// [ErrAlreadyCommitted].
 func (c *Checker) Check(ctx context.Context, txn *Transaction, last int64) (Result, error) {
 	r := c.CheckMany(ctx, []*Transaction{txn}, last)[0]
 	return r, r.Err
@@ -122,6 +123,7 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 			results[i] = Result{Err: err}
 			continue
 		}
+		t.identify()
 		checks = append(checks, &checkState{candidate: t, result: &results[i]})
 		from = min(from, t.next)
 	}
@@ -145,11 +147,17 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 		reading = cached.checkAgainst(ctx, checks, p.ahead(ctx, c.winners(ctx, checks, files)))
 	})
 	for _, r := range checks {
+		if landed, ok := errors.AsType[*landedError](r.err); ok {
+			r.err = callerCommitOf(r.candidate.txn).confirm(newWinner(landed.commit))
+		}
 		if r.err == nil {
 			r.err = err // error of the listing
 		}
 		if r.err == nil {
 			r.err = checkSeen(r.candidate.txn, last, newest)
+		}
+		if r.err == nil {
+			r.err = c.checkEarlierBatches(ctx, r.candidate)
 		}
 		if r.err != nil && !errors.Is(r.err, ErrConflict) && r.candidate.txn.ReadVersion >= from && ctx.Err() == nil {
 			// The error may concern a commit that only transactions with an earlier read version need.

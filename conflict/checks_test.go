@@ -299,13 +299,15 @@ func TestNoAddedFileCountsForABackfill(t *testing.T) {
 	}
 }
 
-func TestWithoutPredicatesOnlyThePartitionsOfFilesCount(t *testing.T) {
+func TestWithoutPredicatesOnlyThePartitionsOfFilesConflict(t *testing.T) {
 	winner := mustParseWinner(t, 2, addTo(`{"k":"a"}`))
 	txn := keyedBy(t, "string")
 	txn.Actions = parse(t, domain("d", ""))
 	txn.Protocol = first[*action.Protocol](parse(t, listing("", "domainMetadata")))
 	txn.CommitInfo = first[*action.CommitInfo](parse(t, infoLine("isBlindAppend=false")))
-	mustBeClear(t)(Check(t.Context(), txn, winner))
+	if got := outcomeOf(Check(t.Context(), txn, winner)); !strings.Contains(got, "set Reads") {
+		t.Errorf("without files: %s", got)
+	}
 
 	txn.ReadFiles = []ReadFile{{Path: "f"}}
 	result, err := Check(t.Context(), txn, winner)

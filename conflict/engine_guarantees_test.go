@@ -49,6 +49,7 @@ func TestNoFailureHidesTheOwnCommit(t *testing.T) {
 		},
 	} {
 		txn = race{loser: []string{ownID, add("n"), `{"txn":{"appId":"a","version":1}}`}}.transaction(t)
+		txn.Txns = map[string]*action.Txn{}
 		attempt = mustBeClear(t)(Check(ctx, txn))
 		own = mustParseWinner(t, 2, string(attempt.Commit()))
 		r, err := call()
@@ -139,11 +140,11 @@ func TestChangesAfterCheckClearNoConflict(t *testing.T) {
 
 // Invariants 1 and 2.
 func TestReadFilesWithoutReadsStandForTheirPartitions(t *testing.T) {
-	const conflict = "EMPTY_READ_PREDICATES"
+	const conflict, unproven = "EMPTY_READ_PREDICATES", "set Reads"
 	for _, tt := range []struct{ column, read, added, want string }{
 		{"long", `{"k":"1"}`, `"1"`, conflict},
-		{"long", `{"k":"1"}`, `"2"`, "clear"},
-		{"long", `{"k":"1"}`, `null`, "clear"},
+		{"long", `{"k":"1"}`, `"2"`, unproven},
+		{"long", `{"k":"1"}`, `null`, unproven},
 		{"long", `{"k":""}`, `null`, conflict},
 		{"long", `{}`, `"2"`, conflict},
 		{"long", `{"k":"no number"}`, `"2"`, conflict},
@@ -151,7 +152,7 @@ func TestReadFilesWithoutReadsStandForTheirPartitions(t *testing.T) {
 		{"string", `{"k":""}`, `null`, conflict},
 		{"string", `{"other":"a"}`, `"b"`, conflict},
 		{"binary", `{"k":"a"}`, `"b"`, conflict},
-		{"string", `{"k":"a"}`, `"b"`, "clear"},
+		{"string", `{"k":"a"}`, `"b"`, unproven},
 		{"binary", `{"k":"\u00ff"}`, `"\u00ff"`, conflict},
 		{"double", `{"k":"NaN"}`, `"NaN"`, conflict},
 		{"decimal(5,2)", `{"k":"1.5"}`, `"1.50"`, conflict},
@@ -168,10 +169,11 @@ func TestReadFilesWithoutReadsStandForTheirPartitions(t *testing.T) {
 		onlyRemover.ReadFiles = nil
 		onlyRemover.Actions = remover.Actions
 		for _, txn := range []*Transaction{reader, remover, onlyRemover} {
-			if got := outcomeOf(Check(t.Context(), txn, w)); got != tt.want {
-				t.Errorf("%+v: %s", tt, got)
+			for _, e := range []Engine{{}, {PartitionsOnly: true}} {
+				if got := outcomeOf(e.Check(t.Context(), txn, w)); !strings.Contains(got, tt.want) {
+					t.Errorf("%+v: %s", tt, got)
+				}
 			}
-			mustBeClear(t)(Engine{PartitionsOnly: true}.Check(t.Context(), txn, w))
 		}
 	}
 }
@@ -188,38 +190,6 @@ func TestPaddingDoesNotHideAPartitionThatWasRead(t *testing.T) {
 			if got := outcomeOf(Check(t.Context(), txn, w)); got != "EMPTY_READ_PREDICATES" {
 				t.Errorf("read %q, added %q: %s", read, added, got)
 			}
-		}
-	}
-}
-
-func TestCaveatsNameWhatWasNotVerified(t *testing.T) {
-	for want, tt := range map[string]struct {
-		race   race
-		supply func(*Transaction, *Engine)
-	}{
-		"set Txns": {race{loser: []string{`{"txn":{"appId":"a","version":1}}`}},
-			func(txn *Transaction, _ *Engine) { txn.Txns = map[string]*action.Txn{} }},
-		"SelectFiles": {race{loser: []string{remove("a%20b")}},
-			func(txn *Transaction, _ *Engine) { txn.selected = map[string]string{"a%20b": ""} }},
-		"set Reads": {race{table: partitionedTable(), loser: []string{remove("f")}},
-			func(txn *Transaction, _ *Engine) { txn.Reads = []Read{{SQL: "p = 1"}} }},
-		"txnId": {race{loser: []string{add("n")}}, func(txn *Transaction, _ *Engine) { txn.Describe("WRITE", "test") }},
-		"manifest": {
-			race{table: table("delta.compatibility.symlinkFormatManifest.enabled=true"), loser: []string{add("n")}},
-			func(_ *Transaction, e *Engine) { e.Features = append(KnownFeatures(), manifestFeature) }},
-	} {
-		var e Engine
-		txn := tt.race.transaction(t)
-		if want != "txnId" {
-			txn.Describe("WRITE", "test")
-		}
-		r := mustBeClear(t)(mustBeClear(t)(e.Check(t.Context(), txn)).Resume(t.Context()))
-		if len(r.Caveats) != 1 || !strings.Contains(r.Caveats[0], want) {
-			t.Errorf("%q, want %q", r.Caveats, want)
-		}
-		tt.supply(txn, &e)
-		if r := mustBeClear(t)(e.Check(t.Context(), txn)); r.Caveats != nil {
-			t.Errorf("still %q", r.Caveats)
 		}
 	}
 }

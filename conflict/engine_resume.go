@@ -128,10 +128,14 @@ func (p *progress) againstAll(ctx context.Context, winners []*Winner) (err error
 	return nil
 }
 
-// checkCommit applies the rules to the rebased commit, as a [Committer] does before each attempt.
+// checkCommit applies the rules to the rebased commit, as a [Committer] does before each attempt. It also refuses
+// a proof that lacks a part.
 func (p *progress) checkCommit() (err error) {
 	defer host.Recover(&err)
-	return p.checker.checkRules(p.candidate)
+	if err := p.checker.checkRules(p.candidate); err != nil {
+		return err
+	}
+	return p.candidate.checkDeclared()
 }
 
 // startTime returns the time of the clock if an observer needs it.

@@ -3,7 +3,6 @@ package conflict
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -15,7 +14,6 @@ type caller struct{ hasWinners bool }
 
 func (caller) describe(t *candidate) error {
 	t.now = time.Now().UnixMilli()
-	t.callerWrites = true
 	for _, a := range t.actions {
 		if own, ok := a.(*action.Txn); ok && own.After != nil && !t.txn.knowsBatch(own.AppID) {
 			return invalid("the batch of application %q has After: set Txns to the batches of version %d",
@@ -116,42 +114,4 @@ func (t *Transaction) knowsBatch(app string) bool {
 	}
 	filled, _ := t.head.Txn(app)
 	return t.Txns != nil && t.Txns[app] != filled
-}
-
-// caveats returns what an [Engine] has to assume about a transaction: see Result.Caveats. None of this is an error,
-// because the transaction may well be right.
-func (t *candidate) caveats() (list []string) {
-	for _, a := range t.actions {
-		if batch, ok := a.(*action.Txn); ok && !t.txn.knowsBatch(batch.AppID) {
-			list = append(list, fmt.Sprintf("the table may already have batch %d of application %q: "+
-				"set Txns to the batches of version %d", batch.Version, batch.AppID, t.txn.ReadVersion))
-		}
-	}
-	if path := t.txn.unconfirmedRemove(); path != "" {
-		list = append(list, fmt.Sprintf("the remove of %s has no effect unless the log spells the path in the same "+
-			"way: take the file from SelectFiles", path))
-	}
-	if t.judgedByPartitionsRead() && !t.blind && t.isolation.Level != SnapshotIsolation {
-		list = append(list, "the transaction has no Reads, so it is unknown which partitions it searched: "+
-			"set Reads or ReadWholeTable")
-	}
-	if t.outdatesManifest() {
-		list = append(list, "the table has a symlink manifest: update it after the commit, and add "+
-			manifestFeature+" to Engine.Features")
-	}
-	if len(t.txn.Actions) > 0 && len(t.ids) == 0 {
-		list = append(list, "the transaction has no txnId, so a check can't recognize its commit if the response to "+
-			"the write gets lost: call Describe before the first Check")
-	}
-	return list
-}
-
-// unconfirmedRemove returns the first removed path that the log may spell in another way, or "".
-func (t *Transaction) unconfirmedRemove() string {
-	for _, a := range t.Actions {
-		if r, ok := a.(*action.Remove); ok && t.doubtsPath(r.Path) {
-			return r.Path
-		}
-	}
-	return ""
 }

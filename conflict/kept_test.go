@@ -143,8 +143,9 @@ func TestACommittedBatchIsAnOutcomeOfItsOwn(t *testing.T) {
 						t.Errorf("version %d, found %t: %v", f.Winner.Version, f.Found, err)
 					}
 					checker := newCommitter(t, s, CommitOptions{}).checker
-					if r, err := checker.Check(t.Context(), txn, Newest); err != nil || r.Outcome != Clear {
-						t.Errorf("a check answers as Delta does: %s, %v", r.Outcome, err)
+					r, err := checker.Check(t.Context(), txn, Newest)
+					if err != nil || (r.Outcome == Clear) == tt.reads {
+						t.Errorf("a check finds only a batch that the read version has: %s, %v", r.Outcome, err)
 					}
 				})
 			})

@@ -63,7 +63,7 @@ func matchAbsoluteReads(t *candidate, w *winner) error {
 		file := string(dataFileOf(r.Path))
 		for _, read := range t.read.absolute[path.Base(file)] {
 			if strings.HasSuffix(string(dataFileOf(read.Path)), "/"+file) {
-				t.countAsRead(&ReadFile{Path: r.Path, PartitionValues: read.PartitionValues})
+				t.countRemovedAsRead(&ReadFile{Path: r.Path, PartitionValues: read.PartitionValues})
 			}
 		}
 	}

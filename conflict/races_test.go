@@ -45,6 +45,7 @@ func TestRecordedRaces(t *testing.T) {
 			t.Fatal(err)
 		}
 		txn.RowIDHighWaterMark = race.Mark
+		txn.Txns = map[string]*action.Txn{} // the log has only the winners
 		for _, raw := range race.Table {
 			a, err := action.Parse(raw)
 			if err != nil {

@@ -371,7 +371,7 @@ func (c *Checker) inferReadFiles(ctx context.Context, t *candidate, w *winner) e
 	lifts := c.o.RemovedRows || c.o.Rearranged || c.o.Compaction
 	for r := range w.keptRemoves(ctx, q, c.colstats()) {
 		file := &ReadFile{Path: r.Path, PartitionValues: r.PartitionValues, DeletionVector: r.DeletionVector.UniqueID()}
-		if t.countAsRead(file) && !lifts {
+		if t.countRemovedAsRead(file) && !lifts {
 			break
 		}
 	}
@@ -406,4 +406,14 @@ func (t *candidate) countAsRead(f *ReadFile) bool {
 	}
 	put(&t.read.files, file, f)
 	return true
+}
+
+// countRemovedAsRead is like countAsRead for a file whose path comes from a winner's remove. The log may spell that
+// path in another way. The winner has then doubled the file's rows, so no check by rows may lift a conflict over it.
+func (t *candidate) countRemovedAsRead(f *ReadFile) bool {
+	isNew := t.countAsRead(f)
+	if isNew && !hasOneSpelling(f.Path) {
+		put(&t.read.split, dataFileOf(f.Path), true)
+	}
+	return isNew
 }

@@ -226,6 +226,7 @@ func TestACompactionThatAlsoWritesABatchMustSeeNewRows(t *testing.T) {
 	r, f, g, h := compactedTable(t)
 	txn := r.compactionTxn(compactionOf(h, f, g), gone(f), gone(g), h)
 	txn.Actions = append(txn.Actions, &action.Txn{AppID: "a"})
+	txn.Txns = map[string]*action.Txn{}
 	txn.Reads = []Read{{SQL: "id = 5"}}
 	r.commit(infoOf("DELETE"), marking(f, r.without(f, 0, 1, 2))...)
 	wantClear(t, r.check(compacting, txn))

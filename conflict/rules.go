@@ -31,7 +31,7 @@ func (c *Checker) checkRules(t *candidate) error {
 	}
 	for _, check := range []func(*candidate) error{
 		checkHonoured, checkOwnProtocol, checkOwnMetadata, checkStoredProperties, checkManifest, checkMetadataNeeds,
-		checkSchema, checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, c.checkPartitionValues,
+		checkSchema, checkActionNeeds, checkAppendOnly, checkVectors, checkCounts, checkSizes, c.checkPartitionValues,
 	} {
 		if err := check(t); err != nil {
 			return err
@@ -202,6 +202,27 @@ func checkCounts(t *candidate) error {
 		return &TransactionError{Path: add.Path, Action: add.Name(), Feature: feature,
 			Reason: "the file's statistics have no numRecords, which they must have because " + cause +
 				": add the number of rows in the data file"}
+	}
+	return nil
+}
+
+// checkSizes rejects a new file that has rows but no size, because Spark skips such a file. A file that the table
+// has or had keeps the size that its writer logged.
+func checkSizes(t *candidate) error {
+	for _, a := range t.actions {
+		add, ok := a.(*action.Add)
+		if !ok || add.Size > 0 || takesOverFiles(t.operation) {
+			continue
+		}
+		if rows, _ := colstats.Statistics(add.Stats).NumRecords(); rows <= 0 {
+			continue
+		}
+		file := dataFileOf(add.Path)
+		updatesAdd := t.read.removes.get(file) != nil || !add.DataChange && t.read.removes.len() == 0
+		if !updatesAdd && t.vectors[file] == nil { // rebasing gives vectors to the files of winners
+			return &TransactionError{Path: add.Path, Action: add.Name(), Reason: fmt.Sprintf(
+				"its Size is %d, so Spark would skip its rows: set Size to the file's length in bytes", add.Size)}
+		}
 	}
 	return nil
 }

@@ -196,12 +196,13 @@ func (t *candidate) outdatesManifest() bool {
 		slices.ContainsFunc(t.actions, isAddOrRemove)
 }
 
-// checkManifest rejects such a commit. The caller of an Engine does all writing itself, and only gets a caveat.
+// checkManifest rejects such a commit.
 func checkManifest(t *candidate) error {
-	if t.callerWrites || !t.outdatesManifest() {
+	if !t.outdatesManifest() {
 		return nil
 	}
 	return &TransactionError{Feature: manifestFeature, Reason: "the table has a symlink manifest, which this library " +
 		"doesn't update: set table property " + property.SymlinkManifest + " to false and run GENERATE after " +
-		"writing, or name " + manifestFeature + " in Options.Features if your program writes the manifest"}
+		"writing, or name " + manifestFeature + " in Options.Features or Engine.Features if your program writes " +
+		"the manifest"}
 }

@@ -58,7 +58,9 @@ func sideBySide(answers [2][2]string) string {
 func checkRace(t *testing.T, r race, mode Mode) (Result, error) {
 	read := []string{r.protocol, r.table}
 	log := logOf(t, 1, append([][]string{read}, r.winners...)...)
-	return checker(t, log, Options{Mode: mode}).Check(context.Background(), r.transaction(t), Newest)
+	txn := r.transaction(t)
+	txn.Txns = map[string]*action.Txn{} // the log lacks version 0
+	return checker(t, log, Options{Mode: mode}).Check(context.Background(), txn, Newest)
 }
 
 // outcome returns the outcome of a race as text, with the rebased actions if they differ from those of the loser.

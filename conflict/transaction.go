@@ -49,14 +49,15 @@ type Transaction struct {
 	yieldsFiles bool // see [Transaction.yieldFiles]
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
-	// Actions contain a txn, a [Committer] reads them from the log, and an [Engine] compares the batch only
-	// with winners, and says so in Result.Caveats.
+	// Actions contain a txn, a [Committer] or [Checker] reads them from the log, and an [Engine] returns an error
+	// instead of Clear. An empty map says that there are none.
 	//
 	// The Begin of a committer or a table may take them from a checksum file, which can list the batch of an
 	// overwritten commit. Commit then asks the log.
 	Txns map[string]*action.Txn
 
-	// What the transaction read. One that read nothing and only adds files is a blind append.
+	// What the transaction read. One that read nothing and only adds files is a blind append. Any other needs Reads or
+	// ReadWholeTable: without them, a file that a winner adds is a conflict or an error.
 	Reads []Read
 	// ReadFiles are the files that Reads chose. nil means unknown: if a winner removes files, the check then looks up
 	// in the log which files Reads may match. An empty list that isn't nil says that they chose none.
@@ -133,6 +134,8 @@ type RowFinder func(
 //
 // The name of a column in double quotes is text in Spark SQL, but the column in other dialects. [Check], [Prepare],
 // [ListFiles] and SelectFiles reject it. All other calls cover both meanings.
+//
+// A read also covers the rows that Spark's optimizer may make it match: see [predicate.BothOptimizations].
 type Read struct {
 	SQL  string         // Spark SQL, used when Expr is nil
 	Expr predicate.Expr // unbound
@@ -153,8 +156,8 @@ func (r Read) String() string {
 // A ReadFile is a data file that the transaction read.
 type ReadFile struct {
 	Path string // as spelled in the log
-	// PartitionValues are by physical name, and may be nil. Outside mode Off, a transaction without Reads conflicts
-	// with files that are added to this partition, or to any partition if the values are unknown.
+	// PartitionValues are by physical name, and may be nil. A transaction without Reads conflicts with files that
+	// are added to this partition, or to any partition if the values are unknown.
 	PartitionValues map[string]*string
 	// DeletionVector is the unique id of the file's deletion vector at ReadVersion; empty if there was none.
 	DeletionVector string
@@ -347,8 +350,8 @@ type Result struct {
 	Conflict *Conflict
 	Err      error // the error that the check returned
 	Counts   Counts
-	// Caveats describe what an [Engine] could not verify about a clear transaction, and what to set so that it can. The
-	// result is a proof only if the caller has seen to these things.
+	// Caveats describe what an [Engine] leaves to the caller of a clear transaction: recognizing a commit without a
+	// txnId, and spelling the paths in ReadFiles as the log does.
 	Caveats []string `json:",omitempty"`
 
 	progress *progress // nil unless the result can be resumed

@@ -3,6 +3,7 @@ package conflict
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -344,6 +345,9 @@ func (g *smallGame) race(h smallHistory) {
 			txn.Isolation = &Isolation{Level: level}
 			result, err := check(&txn)
 			mark := conflictMark
+			if errors.Is(err, ErrTransaction) && len(txn.Reads) == 0 && strings.Contains(err.Error(), "set Reads") {
+				err = nil // it doesn't commit, as after a conflict
+			}
 			if result.Outcome == Clear {
 				mark = clearedMark
 				err = cmp.Or(p.judgeReads(h, level), p.judgeCommit(h, result), p.judgeDefinition(h, result))

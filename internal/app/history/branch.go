@@ -259,7 +259,7 @@ func (m *merger) follow(ctx context.Context, c *deltalog.Commit, b *Branch) (Fol
 			txn.Reads = m.named.reads
 			txn.ReadFiles = append(txn.ReadFiles, m.named.files...)
 		}
-		err = txn.ReadFrom(m.read)
+		err = readFrom(txn, m.read)
 	}
 	if err != nil {
 		f.Err = err

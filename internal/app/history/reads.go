@@ -203,3 +203,11 @@ func transaction(c *deltalog.Commit, r Reads, env predicate.Env) (*conflict.Tran
 func EstimateReads(c *deltalog.Commit, table *schema.Table, env predicate.Env) (Reads, error) {
 	return readsOf(c, table, env)
 }
+
+// readFrom completes a reconstructed transaction. It leaves out the table's batches: the writer has accepted the
+// number of its own batch, even if that repeats an earlier one.
+func readFrom(txn *conflict.Transaction, read *deltalog.Snapshot) error {
+	err := txn.ReadFrom(read)
+	txn.Txns = map[string]*action.Txn{}
+	return err
+}

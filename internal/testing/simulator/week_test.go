@@ -220,7 +220,7 @@ func (w *week) write(c committer, name string) {
 			time.Sleep(w.some(4 * time.Hour)) // the writer's work
 			txn := read
 			txn.Actions = []action.Action{&action.Add{
-				Path: path, PartitionValues: map[string]*string{}, DataChange: true,
+				Path: path, PartitionValues: map[string]*string{}, Size: 1, DataChange: true,
 				Stats: `{"numRecords":1,"minValues":{"id":9},"maxValues":{"id":9},"nullCount":{"id":0}}`,
 			}}
 			txn.CommitInfo = &action.CommitInfo{}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -260,7 +261,17 @@ func (a *app) check(ctx context.Context, dir string, f checkFlags) error {
 	}
 	result, err := c.run(ctx)
 	c.steps.End()
-	return a.printCheck(c, &f, result, err)
+	return a.printCheck(c, &f, result, withCommandsNames(err))
+}
+
+// withCommandsNames tells the user of the command how to set the fields that a refusal asks for.
+func withCommandsNames(err error) error {
+	refusal, ok := errors.AsType[*conflict.TransactionError](err)
+	if !ok || !strings.Contains(refusal.Reason, "ReadWholeTable") {
+		return err
+	}
+	const names = "--where and --whole-table, or readPredicates and readWholeTable in a file"
+	return fmt.Errorf("%w. The command calls these %s", err, names)
 }
 
 // printCheck prints the answer, and returns the error that the command ends with.
@@ -435,8 +446,13 @@ func (f *checkFlags) addReads(ctx context.Context, txn *conflict.Transaction, re
 // selects notes a predicate that selected files. In mode off, these are the files that Delta on Spark reads, so that
 // the answer is Delta's.
 func (f *checkFlags) selects(e predicate.Expr, bound *predicate.Predicate) (err error) {
+	selecting := e
 	if f.mode == conflict.Off.String() {
-		bound, err = predicate.Bind(asSpark(e), bound.Table, bound.Env)
+		selecting = asSpark(e)
+	}
+	selecting = predicate.BothOptimizations(selecting, bound.Table, bound.Env)
+	if selecting != e {
+		bound, err = predicate.Bind(selecting, bound.Table, bound.Env)
 	}
 	f.selecting = append(f.selecting, bound)
 	return err
