@@ -100,7 +100,12 @@ func TestPartsAreThoseOfSpark(t *testing.T) {
 	}
 	found := 0
 	for i, name := range topLevels(t, store) {
-		c, err := checkpoint.Open(t.Context(), store, []string{name}, checkpoint.Options{})
+		alone := fmt.Sprintf("part-%d.parquet", i+1) // under its own name, a part can't be opened without the others
+		data, _, _ := store.Get(t.Context(), name, 1<<20)
+		if err := store.PutIfAbsent(t.Context(), alone, data); err != nil {
+			t.Fatal(err)
+		}
+		c, err := checkpoint.Open(t.Context(), store, []string{alone}, checkpoint.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -100,7 +100,7 @@ func (w *world) add(path string, rows []pair, withStats bool) *action.Add {
 	w.mu.Lock()
 	w.files[path] = rows
 	w.mu.Unlock()
-	a := &action.Add{Path: path, DataChange: true}
+	a := &action.Add{Path: path, Size: 1, DataChange: true}
 	if withStats {
 		id := func(a, b pair) int { return a.id - b.id }
 		x := func(a, b pair) int { return a.x - b.x }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -125,6 +127,49 @@ func kindOfFilter(t *testing.T, sql string, inSpark []string, table *schema.Tabl
 		}
 	}
 	return kind
+}
+
+// Whatever surrounds a form, the widened filter covers the filter with each meaning in the form's place.
+func TestBothOptimizationsCoversEachMeaningAnywhere(t *testing.T) {
+	table := optimizerTable(t)
+	forms := [][2]string{
+		{"lower(upper(s)) = 'ß'", "lower(s) = 'ß'"},
+		{"upper(s) ILIKE 'ss'", "s ILIKE 'ss'"},
+		{"float(i) > 16777216", "i > 16777216"},
+		{"i = 1", "i = 1"},
+	}
+	var draw func(t *rapid.T, depth int) (plain, mixed string)
+	draw = func(t *rapid.T, depth int) (plain, mixed string) {
+		if depth == 0 {
+			form := rapid.SampledFrom(forms).Draw(t, "form")
+			return form[0], rapid.SampledFrom(form[:]).Draw(t, "meaning")
+		}
+		shapes := []string{"(A) AND (B)", "(A) OR (B)", "NOT (A)", "(A)"}
+		if depth == 1 {
+			shapes = append(shapes, "(A) IS NOT TRUE", "if((A), i > 0, NULL)")
+		}
+		shape := rapid.SampledFrom(shapes).Draw(t, "shape")
+		plainA, mixedA := draw(t, depth-1)
+		plainB, mixedB := draw(t, depth-1)
+		plain = strings.NewReplacer("(A)", "("+plainA+")", "(B)", "("+plainB+")").Replace(shape)
+		mixed = strings.NewReplacer("(A)", "("+mixedA+")", "(B)", "("+mixedB+")").Replace(shape)
+		return plain, mixed
+	}
+	var rows []namedRow
+	for _, s := range []Value{StringOf("ß"), StringOf("ss"), NullOf(stringType)} {
+		for _, i := range []int{1, 1<<24 + 1} {
+			rows = append(rows, namedRow{"s": s, "i": integer(i)})
+		}
+	}
+	rapid.Check(t, func(r *rapid.T) {
+		plain, mixed := draw(r, 3)
+		both := BothOptimizations(parsedFilter(t, plain), table, Env{})
+		for _, row := range rows {
+			if mayMatch(t, parsedFilter(t, mixed), table, Env{}, row) && !mayMatch(t, both, table, Env{}, row) {
+				r.Fatalf("%s misses %v, which %s matches", both, row, mixed)
+			}
+		}
+	})
 }
 
 func TestTooManyMeaningsMayMatchAnyRow(t *testing.T) {

@@ -42,6 +42,16 @@ func TestCheckCountsWhatSparksOptimizerReads(t *testing.T) {
 	}
 }
 
+func TestDisjointCountsWhatSparksOptimizerReads(t *testing.T) {
+	table := cityTable(t)
+	for where, want := range map[string]string{onlyInSpark: "false", "lower(upper(city)) = 'oslo'": "true"} {
+		out, stderr, _ := deltaskip(t, "disjoint", table, "--where", where, "--where", "id = 2", "--format", "json")
+		if !strings.Contains(strings.ReplaceAll(out, " ", ""), `"disjoint":`+want) {
+			t.Errorf("%s: %s%s", where, out, stderr)
+		}
+	}
+}
+
 func TestRowsKeepThePlainMeaning(t *testing.T) {
 	table := cityTable(t)
 	if out := mustRun(t, "read", table, "--where", onlyInSpark); strings.Contains(out, "Gießen") {

@@ -446,14 +446,10 @@ func (f *checkFlags) addReads(ctx context.Context, txn *conflict.Transaction, re
 // selects notes a predicate that selected files. In mode off, these are the files that Delta on Spark reads, so that
 // the answer is Delta's.
 func (f *checkFlags) selects(e predicate.Expr, bound *predicate.Predicate) (err error) {
-	selecting := e
 	if f.mode == conflict.Off.String() {
-		selecting = asSpark(e)
+		e = asSpark(e)
 	}
-	selecting = predicate.BothOptimizations(selecting, bound.Table, bound.Env)
-	if selecting != e {
-		bound, err = predicate.Bind(selecting, bound.Table, bound.Env)
-	}
+	bound, err = bindRead(e, bound.Table, bound.Env)
 	f.selecting = append(f.selecting, bound)
 	return err
 }

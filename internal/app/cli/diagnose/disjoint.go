@@ -98,6 +98,7 @@ func (a *app) disjoint(ctx context.Context, dir string, f disjointFlags) error {
 		return err
 	}
 	defer t.Close()
+	t.ofJobs = true
 	contenders, reads, err := f.contenders(ctx, t)
 	if err != nil {
 		return err

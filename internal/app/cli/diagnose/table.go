@@ -20,6 +20,7 @@ type table struct {
 	writers  *time.Location // of partition values; nil if it is not known
 	assumed  string         // the session's zone, if a predicate depends on it and --zone is not set
 	widened  bool           // a predicate may match more rows than its text, so the verdict All would prove nothing
+	ofJobs   bool           // the predicates are reads of jobs, which Spark may optimize
 
 	assumptions []string // about predicates with several meanings
 }

@@ -135,6 +135,9 @@ func (t *table) bind(sql string) (*predicate.Predicate, error) {
 	t.widened = t.widened || c.Widened
 	t.assumptions = c.AddAssumption(t.assumptions)
 	bound, err := t.bound(c.Bind(table, t.env()))
+	if err == nil && t.ofJobs {
+		bound, err = bindRead(c.Expr, table, bound.Env)
+	}
 	if err == nil {
 		bound.SQL = c.Text
 	}
@@ -146,7 +149,15 @@ func (t *table) bindExpr(expr predicate.Expr) (*predicate.Predicate, error) {
 	if err != nil {
 		return nil, err
 	}
+	if t.ofJobs {
+		return t.bound(bindRead(expr, table, t.env()))
+	}
 	return t.bound(predicate.Bind(expr, table, t.env()))
+}
+
+// bindRead binds a job's predicate with each meaning that Spark's optimizer may give it.
+func bindRead(e predicate.Expr, table *schema.Table, env predicate.Env) (*predicate.Predicate, error) {
+	return predicate.Bind(predicate.BothOptimizations(e, table, env), table, env)
 }
 
 func (t *table) env() predicate.Env { return predicate.Env{Zone: t.zone, Now: time.Now()} }
