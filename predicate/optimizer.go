@@ -16,7 +16,7 @@ import (
 // have evaluated, and never to choose the rows to return or change. If e has only one meaning, the result is e. e must
 // not be bound.
 func BothOptimizations(e Expr, t *schema.Table, env Env) Expr {
-	w := widener{table: t, env: env, computes: anyNode(e, computes)}
+	w := widener{table: t, env: env, computes: anyNode(e, computes), reorders: reordersSums(e)}
 	return w.filter(e, surroundings{})
 }
 
@@ -25,6 +25,7 @@ type widener struct {
 	table    *schema.Table
 	env      Env
 	computes bool // the filter does more than compare columns with constants
+	reorders bool // it has a sum or a product in two orders
 }
 
 // surroundings are what the meanings of a condition depend on, apart from the condition itself.
@@ -92,6 +93,9 @@ func (w *widener) filters(list []Expr, around surroundings) (widened []Expr) {
 func (w *widener) condition(e Expr, around surroundings) Expr {
 	if o, ok := e.(*Opaque); ok && o.around != nil {
 		return e
+	}
+	if w.reorders && anyNode(e, isLongSum) {
+		return around.join([]Expr{e, unknownMeaning()})
 	}
 	if !w.mayBeRewritten(e, around) {
 		return e
