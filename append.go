@@ -178,9 +178,10 @@ func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, 
 
 func (a *blindAppend) commit(ctx context.Context) (Committed, error) {
 	ctx = a.t.live.Cleanups.Adopt(ctx)
+	batches := a.t.live.Batches()
 	err := a.t.live.Do(ctx, func(c *live.Call) error { return a.run(ctx, c) })
 	a.rows.Finish(ctx, err)
-	return a.committed, err
+	return a.committed, batches.UnlessOvertaken(ctx, a.o.Actions, err)
 }
 
 // run writes and commits the rows. If another writer changes the definition, it writes them again: they were checked

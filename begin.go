@@ -6,13 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // Begin returns a transaction on the newest version that the table knows. Add the files that your program has written
 // to its Actions, and call [Table.Commit]. A transaction that reads the table begins with [Table.BeginWhere].
-func (t *Table) Begin(ctx context.Context) (*Transaction, error) { return t.state.Begin(ctx) }
+func (t *Table) Begin(ctx context.Context) (*Transaction, error) { return t.state.BeginOwn(ctx) }
 
 // BeginWhere returns a transaction that reads all rows for which one of the predicates is TRUE, and the files that may
 // have such rows. These are all files that your program has to look at. The transaction says what was read, so it
@@ -22,27 +21,13 @@ func (t *Table) Begin(ctx context.Context) (*Transaction, error) { return t.stat
 //
 // [ReadKeys] makes the predicate of an upsert. The caller may change the transaction and the files.
 //
-// An error, or a result without files, is about the newest version. Otherwise the version may be up to a minute old,
-// and the commit finds out. If your program may decide to commit nothing, call [Table.Refresh] first.
-func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (txn *Transaction, files []File, err error) {
+// It polls the log, so the files include those of every commit that was acknowledged before the call.
+func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (*Transaction, []File, error) {
 	if len(reads) == 0 {
 		return nil, nil, errors.New(`deltaskip: BeginWhere needs a predicate. Use "true" to read the whole table`)
 	}
-	err = t.live.Do(ctx, func(c *live.Call) (err error) {
-		if _, err := c.Begin(ctx); err != nil {
-			return err
-		}
-		txn, files, err = t.state.BeginWhere(ctx, reads...)
-		// Under WriteSerializable, the commit would pass over appends that were acknowledged before this call.
-		if len(files) > 0 && conflict.TableIsolation(txn.Metadata).Level == conflict.Serializable {
-			c.PassOn()
-		}
-		return err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return txn, files, nil
+	defer t.beginCall().End()
+	return t.state.BeginOwnWhere(ctx, reads...)
 }
 
 // Commit commits a transaction exactly once. Blind appends of several goroutines become one version. If the error
@@ -50,9 +35,10 @@ func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (txn *Transaction
 // [ErrOutcomeUnknown], call Resolve. After any other error nothing was written. [conflict.Committer.Commit] has the
 // details.
 func (t *Table) Commit(ctx context.Context, txn *Transaction) (committed Committed, err error) {
+	batches := t.live.Batches()
 	err = t.submit(ctx, txn, func(txn *Transaction) (err error) {
 		committed, err = t.state.Commit(ctx, txn)
-		return err
+		return batches.UnlessOvertaken(ctx, txn.Actions, err)
 	})
 	return committed, err
 }

@@ -296,6 +296,7 @@ func (b *burial) oldTransaction() *Transaction {
 	txn := &Transaction{}
 	b.must(txn.ReadFrom(b.snapshot()))
 	txn.Actions = lateBatch()
+	b.must(b.mem.Put(b.Context(), "batch", nil)) // a committer looks for the files of an old transaction
 	return txn
 }
 

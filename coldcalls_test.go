@@ -18,6 +18,7 @@ import (
 const (
 	coldFiles   = 10_000
 	coldCommits = 50 // after the checkpoint
+	lookBack    = 64 // the commits in which a writer looks for Spark
 )
 
 // likeS3 is a connection to a bucket in which Spark may overwrite commits.
@@ -77,11 +78,11 @@ func TestColdCalls(t *testing.T) {
 			{"append a row", func(ctx context.Context, table *Table) error {
 				_, err := AppendRows(ctx, table, []order{{-1}})
 				return err
-			}, 20, 7},
+			}, lookBack + 20, 7},
 			{"upsert a row", func(ctx context.Context, table *Table) error {
 				_, err := UpsertRows(ctx, table, []order{{1}}, "id")
 				return err
-			}, coldCommits + 30, 12},
+			}, lookBack + coldCommits + 30, 12},
 		} {
 			time.Sleep(5 * time.Minute)
 			var requests atomic.Int64

@@ -67,7 +67,7 @@ package deltaskip
 
 // Design notes
 //
-// The table follows its log, so neither Begin nor BeginWhere usually needs a request:
+// The table follows its log, so Begin usually waits for no request, and BeginWhere only for a poll:
 //
 //	Open ──► head of the log ──► Begin ───────► transaction ─► your work ─► Commit ──► one request
 //	             ▲               BeginWhere ──► … and the files                │
@@ -86,4 +86,4 @@ package deltaskip
 //  5. Work in the background only makes later work cheaper. Its failure changes no result. No goroutine is left after
 //     [Table.Close].
 //  6. No result comes from an old version. A result, an empty result and a rejection are about a version that was the
-//     newest at some moment during the call. Only Head, Schema, CheckRows, Begin and the files of BeginWhere may lag.
+//     newest at some moment during the call. Only Head, Schema, CheckRows and Begin may lag.

@@ -20,6 +20,9 @@ var (
 	// ErrAlreadyCommitted means that the table has this numbered batch. Go on with the next one. Such an error also
 	// matches ErrConflict, so test for ErrAlreadyCommitted first.
 	ErrAlreadyCommitted = conflict.ErrAlreadyCommitted
+	// ErrOvertaken means that a later batch of the same application was committed during the call, so the table no
+	// longer takes this one's number. Nothing was written. Send the rows again under a new number.
+	ErrOvertaken = conflict.ErrOvertaken
 	// ErrOutcomeUnknown means that the commit may or may not be in the log. Call [Table.Resolve].
 	ErrOutcomeUnknown = conflict.ErrOutcomeUnknown
 	// ErrRetriesExhausted means that other writers were faster, or the store failed, until the time was up. Nothing was

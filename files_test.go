@@ -71,7 +71,8 @@ func TestCommitsWhileFilesAreRead(t *testing.T) {
 	arm()
 	begin := func(want int) {
 		t.Helper()
-		if _, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"}); err != nil ||
+		// Unlike the table, its state doesn't poll, so the version is the one from before the commits.
+		if _, files, err := table.state.BeginWhere(t.Context(), conflict.Read{SQL: "true"}); err != nil ||
 			len(files) != want {
 			t.Errorf("%d files, %v; want %d", len(files), err, want)
 		}

@@ -76,8 +76,7 @@ func TestCheckpointsTakeNoTimeFromCommits(t *testing.T) {
 		work := 300 * time.Millisecond
 		trips, _ := distant.Trips(func() {
 			for i := range 50 {
-				time.Sleep(work)
-				mustAppend(t, table, i)
+				mustAppendAfter(t, table, work, i)
 			}
 		})
 		if want := 50 + int(50*work/storetest.Trip); trips != want {

@@ -89,6 +89,20 @@ func mustAppend(t testing.TB, table *Table, from int) {
 	}
 }
 
+// mustAppendAfter is like mustAppend for a program that takes some time to write the file.
+func mustAppendAfter(t testing.TB, table *Table, work time.Duration, from int) {
+	t.Helper()
+	txn, err := table.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(work)
+	txn.Actions = []action.Action{file(from)}
+	if _, err := table.Commit(t.Context(), txn); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func paths(files []File) (paths []string) {
 	for _, f := range files {
 		paths = append(paths, f.Path)
@@ -97,7 +111,7 @@ func paths(files []File) (paths []string) {
 	return paths
 }
 
-// TestAppendsTakeOneRequestEach opens a table and appends to it a hundred times.
+// TestAppendsTakeOneWriteAndOneReadEach opens a table and appends to it a hundred times.
 func TestAppendsTakeOneRequestEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		distant := storetest.Distant(newStore(t))
@@ -115,8 +129,7 @@ func TestAppendsTakeOneRequestEach(t *testing.T) {
 		work := 300 * time.Millisecond
 		trips, sent := distant.Trips(func() {
 			for i := range 100 {
-				time.Sleep(work)
-				mustAppend(t, table, i)
+				mustAppendAfter(t, table, work, i)
 			}
 		})
 		table.Close()
@@ -127,7 +140,9 @@ func TestAppendsTakeOneRequestEach(t *testing.T) {
 		}
 		sums := count["PutIfAbsent crc"]
 		delete(count, "PutIfAbsent crc")
-		if want := map[string]int{"PutIfAbsent json": 100}; trips != 100+int(100*work/storetest.Trip) ||
+		count["Get json"] += count["Open json"] // either confirms the table
+		delete(count, "Open json")
+		if want := map[string]int{"PutIfAbsent json": 100, "Get json": 100}; trips != 100+int(100*work/storetest.Trip) ||
 			!maps.Equal(count, want) {
 			t.Errorf("100 appends took %d round trips and %v", trips, count)
 		}
@@ -137,7 +152,7 @@ func TestAppendsTakeOneRequestEach(t *testing.T) {
 	})
 }
 
-// TestBeginWhereTakesNoRequest: files in memory answer again and again.
+// TestBeginWhereTakesOneRoundTrip: files in memory answer again and again.
 func TestBeginWhereTakesNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		distant := storetest.Distant(newStore(t))
@@ -152,13 +167,11 @@ func TestBeginWhereTakesNoRequest(t *testing.T) {
 			}
 		}
 		ask()
-		if trips, sent := distant.Trips(func() {
-			for range 10 {
-				ask()
-				mustAppend(t, table, 1000)
+		for range 10 {
+			if trips, sent := distant.Trips(ask); trips != 1 {
+				t.Errorf("%d round trips: %v", trips, sent)
 			}
-		}); trips != 10 || len(sent) != 10 {
-			t.Errorf("ten transactions took %d round trips: %v", trips, sent)
+			mustAppend(t, table, 1000)
 		}
 	})
 }

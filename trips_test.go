@@ -46,7 +46,7 @@ func TestRoundTripsOfAProgramThatCreatesATable(t *testing.T) {
 			if head := table.Head(); head.Version != version || head.Size == nil || head.Size.Files != version {
 				t.Errorf("the head is %+v", head)
 			}
-			atMost(t, store, 1, "Commit", func() { mustAppend(t, table, 0) })
+			atMost(t, store, 2, "a file and its commit", func() { mustAppendAfter(t, table, storetest.Trip, 0) })
 			atMost(t, store, 2, "Close", table.Close) // one more than S3, because this store tells no ETags
 		}
 	})

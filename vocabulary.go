@@ -73,8 +73,8 @@ type Remove = action.Remove
 //	After       *int64  the table's last batch must be this one, or none if it is negative; nil means any earlier one
 //	LastUpdated *int64  milliseconds since 1970
 //
-// Each source needs its own AppID, and may have only one batch in flight. If a higher number commits first, the batch
-// with the lower number gets [ErrAlreadyCommitted], and is never applied.
+// Each source needs its own AppID, and may have only one batch in flight. If a higher number commits during its call,
+// a batch gets [ErrOvertaken]. A call that begins after that can't be told from a resent one.
 type Txn = action.Txn
 
 // A Fate is what [Table.Resolve] found out about a transaction.

@@ -30,8 +30,7 @@ import (
 //
 // Set the fields before the first call. A Schedule is safe for concurrent use.
 type Schedule struct {
-	Index *conflict.Index
-	// Committer should have ConfirmFiles. Otherwise it could commit new files that a vacuum has deleted.
+	Index     *conflict.Index
 	Committer *conflict.GroupCommitter
 	Zone      *time.Location // of the table's writers, as in rows.Options; may be nil
 	Logger    *slog.Logger   // gets the errors that change no result; nil means [slog.Default]

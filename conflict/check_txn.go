@@ -25,6 +25,11 @@ func checkTxn(c *candidate, w *winner) error {
 	if !slices.ContainsFunc(c.appIDs, func(app string) bool { return there[app] != nil }) {
 		return nil
 	}
+	if later := c.overtaker(there); later != nil {
+		f := c.conflict(w, ConcurrentTransaction, BatchOvertaken)
+		f.App, f.AppVersion = later.AppID, &later.Version
+		return f
+	}
 	if batch, all := c.committedBatch(there); all {
 		return c.batchCommitted(batch, w.Commit)
 	}
@@ -36,6 +41,28 @@ func checkTxn(c *candidate, w *winner) error {
 		}
 	}
 	return nil
+}
+
+// overtaker returns a winner's batch whose number is higher than the transaction's own, or nil. The table didn't have
+// the own batch at the read version, and no earlier winner has a batch of that application.
+func (t *candidate) overtaker(there map[string]*action.Txn) *action.Txn {
+	for _, own := range unchainedBatches(t.actions) {
+		number, counts := t.batches[own.AppID]
+		if last := there[own.AppID]; counts && last != nil && last.Version > number {
+			return last
+		}
+	}
+	return nil
+}
+
+// unchainedBatches returns the batches that can be overtaken. A source that sets After leaves no gaps.
+func unchainedBatches(actions []action.Action) (batches []*action.Txn) {
+	for _, a := range actions {
+		if own, _ := a.(*action.Txn); own != nil && own.After == nil {
+			batches = append(batches, own)
+		}
+	}
+	return batches
 }
 
 // committedBatch returns the first of the transaction's own batches that is among the last ones of each application, or

@@ -51,6 +51,7 @@ type Committer struct {
 	notifying    *semaphore.Weighted
 	toldRestarts int // how many of the tail's restarts the owner knows; protected by telling
 	batches      batchLookups
+	confirmer    *confirmer
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
@@ -118,6 +119,9 @@ func newCommitterWithin(
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
 	com.openDataFiles(limit)
 	com.watch = newWatch(com)
+	com.confirmer = newConfirmer(com)
+	com.tail.restarted = com.confirmer.restarted
+	state.Committer.Store(&com.confirmer.announce)
 	return com, nil
 }
 
@@ -156,7 +160,7 @@ func (c *Committer) DataFiles() rows.Source {
 // and reports the commits that were overwritten since the last comparison: see [SparkPolicy].
 // A committer that isn't closed leaves nothing behind, but doesn't report these.
 func (c *Committer) Close() {
-	c.sharing.close()
+	c.endBackground()
 	if c.watch != nil {
 		c.watch.end()
 	}
@@ -170,6 +174,13 @@ func (c *Committer) Close() {
 	if c.leaveLimit != nil {
 		c.leaveLimit()
 	}
+}
+
+// endBackground ends the collector and the confirmations.
+func (c *Committer) endBackground() {
+	c.sharing.close()
+	logOps.State(c.log).Committer.CompareAndSwap(&c.confirmer.announce, nil)
+	c.confirmer.close()
 }
 
 // Committed describes a transaction that was committed.
@@ -197,8 +208,15 @@ type Committed struct {
 //
 // If the error is an [*OutcomeUnknownError], the transaction may or may not be in the log. After any other error,
 // nothing was written and nothing will be. These errors are a [*Conflict], which is final for this transaction; a
-// [*TransactionError]; one that matches [ErrCleanedUp]; a [*RetriesExhaustedError]; and one that wraps ctx.Err() or
+// [*TransactionError]; one that matches [ErrCleanedUp], [ErrOvertaken] or [ErrSpark];
+// a [*RetriesExhaustedError]; and one that wraps ctx.Err() or
 // comes from the store.
+//
+// Commit makes sure that the transaction's files exist if a vacuum may have deleted them: after a pause, after a VACUUM
+// in the log, for a restore, and if they are half an hour old, or half as old as the table's retention. That takes a
+// request for each file. If one is missing, or a VACUUM is deleting it, the error matches [ErrFilesGone]. To learn of
+// VACUUMs, it reads the commits that it has skipped while the files were written, unless an [Index] of the same Log has
+// read them. It reads at most 1,000 commits from before the Log was opened.
 //
 // The transaction id of the commit is the one in the transaction's commitInfo, or a new one if there is none. If a
 // caller commits a transaction with a known id again, unchanged and with the same read version, Commit returns the
@@ -246,17 +264,13 @@ type CommitOptions struct {
 	// SkipProbe skips the test whether the store refuses to create a name twice, and trusts the store to do so.
 	SkipProbe bool
 	// Spark says what to do if Delta on Spark writes to the table, in a store where it may overwrite commits of others.
+	// The zero value refuses to commit then.
 	Spark SparkPolicy
 	// PartialCompaction lets a compaction that lost some of its sources to winners commit the rest: the groups that the
 	// winners left alone. A group is an added file with its sources, as recorded by [RecordCompaction]. Metrics in
 	// commitInfo stay as the caller gave them.
 	PartialCompaction bool
-	// ConfirmFiles makes sure that a transaction's files exist if a vacuum may have deleted them: after a pause, after
-	// a VACUUM in the log, for a restore, and if they are half an hour old, or half as old as the table's retention.
-	// That takes a request for each file. If one is missing, or a VACUUM is deleting it, the error matches
-	// [ErrFilesGone]. The committer also reads the commits that it has skipped while the files were written, unless an
-	// [Index] of the same Log has read them. It reads at most 1,000 commits from before the Log was opened. An open
-	// table always does this.
+	// Deprecated: ConfirmFiles has no effect. Every committer confirms files: see [Committer.Commit].
 	ConfirmFiles bool
 	// Moved is called with every commit that moves the committer's view of the log on, its own and those of other
 	// writers, so that a program can keep the table's files in memory. It is called in version order, once for each
@@ -329,7 +343,7 @@ func CreateTable(
 	if err != nil {
 		return nil, false, err
 	}
-	defer c.sharing.close()
+	defer c.endBackground()
 	start := c.now()
 	var reading sync.WaitGroup
 	reading.Go(func() { newest, err = log.Head(ctx) })

@@ -25,8 +25,9 @@ import (
 // even if it finds nothing to change. If your program may skip it, call [Committer.Refresh] first, or use
 // [Index.Begin]. Do the same in mode [Off], which follows Delta: an operation without actions ignores new files.
 //
-// Begin costs no request if the committer has seen the end of the log within the last minute, as after each commit.
-// Otherwise it reads the new commits, or opens the log if the committer knows no version yet.
+// Begin waits for no request if the committer has seen the end of the log within the last minute, as after each commit.
+// Otherwise it reads the new commits, or opens the log if the committer knows no version yet. It also starts the read
+// by which the commit confirms that the table still exists.
 func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 	newest := c.tail.newestState()
 	// Once is enough, unless other goroutines meanwhile commit on versions that the committer doesn't know.
@@ -45,7 +46,13 @@ func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 		newest = &seen
 	}
 	txn := &Transaction{}
-	return txn, txn.readHead(viewOps.ForSelection(c.log, newest))
+	if err := txn.readHead(viewOps.ForSelection(c.log, newest)); err != nil {
+		return nil, err
+	}
+	if !c.o.owner.IsTable {
+		txn.confirmation = c.confirmer.expect()
+	}
+	return txn, nil
 }
 
 // isNewest reports whether the log ended with a known version within the last minute.
@@ -269,9 +276,6 @@ func (c *Committer) readToEnd(ctx context.Context) error {
 		}
 	}
 }
-
-// errReplaced is the error of a transaction whose table is no longer in the store.
-var errReplaced = fmt.Errorf("another table has replaced this one: %w", ErrCleanedUp)
 
 // commitsBetween yields the commits of some versions that exist. It takes them from the tail if that has them, and
 // otherwise from the log.

@@ -161,14 +161,9 @@ func (g *commitGroup) answerIfOwn(ctx context.Context, version int64) {
 // or a newer one exists, so no reader of the newest version needs the file. A writer that has built on the commit has
 // written into the log's past, too.
 func (g *commitGroup) deleteBuried(ctx context.Context, version int64) error {
-	// A file that stays does no harm to the table, and the next clean-up deletes it. But if another table has been
-	// created in the folder since, its commit is needed.
-	log, id := g.c.log, g.id
-	cleanup.Run(ctx, func(ctx context.Context) {
-		if commit, err := log.Commit(ctx, version); err == nil && Holds(commit, id) {
-			_ = log.Guarded().Delete(ctx, deltalog.CommitName(version))
-		}
-	})
+	// A file that stays does no harm to the table, and the next clean-up deletes it.
+	c, id := g.c, g.id
+	cleanup.Run(ctx, func(ctx context.Context) { c.deleteOwnCommit(ctx, version, id) })
 	return fmt.Errorf("conflict: not committed: others had written version %d, and it was cleaned up: %w",
 		version, ErrCleanedUp)
 }

@@ -50,6 +50,11 @@ func (k *commitCall) prepare(ctx context.Context, txn *Transaction) (*member, er
 		return nil, err
 	}
 	k.c.noteOwnSnapshot(m)
+	m.confirmation = m.candidate.txn.confirmation
+	if m.confirmation == 0 {
+		m.confirmation = k.c.confirmer.expect()
+	}
+	k.c.confirmer.renew()
 	k.report.TxnID = m.candidate.info.TxnID()
 	// All callers wait for their commit group, so a long search comes first. After an error, the group searches again.
 	_ = k.c.findHazards(ctx, m)

@@ -3,7 +3,6 @@ package conflict
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -201,35 +200,6 @@ func (g *commitGroup) list(ctx context.Context, from int64) ([]deltalog.CommitFi
 		return g.c.checker.list(ctx, from-1, g.c.log.After)
 	}
 	return g.c.checker.since(ctx, from-1)
-}
-
-// previous returns what is known of the version before the next one, or nil.
-func (g *commitGroup) previous() *deltalog.Head {
-	version := nextOf(g.members) - 1
-	txn := g.members[0].candidate.txn
-	if txn.head != nil && txn.head.Version == version {
-		return txn.head
-	}
-	return g.c.tail.at(txn.tableID(), version)
-}
-
-// checkNotReplaced returns an error if the log no longer continues a known version: another table has taken the place
-// of the one that was read, and a transaction must not go on there. It compares nothing if the version is nil.
-func (c *Committer) checkNotReplaced(ctx context.Context, known *deltalog.Head) error {
-	if known == nil {
-		return nil
-	}
-	if err := c.log.CheckNotReplaced(ctx, known); !errors.Is(err, deltalog.ErrReplaced) {
-		return err
-	}
-	c.tail.forget()
-	if c.watch != nil {
-		_ = c.watch.compare(ctx) // the next comparison includes the same commits
-	}
-	return fmt.Errorf(
-		"conflict: not committed: version %d has changed: it was overwritten, or another table has replaced "+
-			"this one: %w",
-		known.Version, ErrCleanedUp)
 }
 
 // recording moves the tail on by each winner that it yields. The winners were just read from the log.

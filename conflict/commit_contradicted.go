@@ -16,6 +16,7 @@ import (
 func init() {
 	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{
 		Basis:        (*Transaction).basis,
+		Expect:       func(t *Transaction, confirmation int64) { t.confirmation = confirmation },
 		ConfirmPaths: (*Transaction).confirmPaths,
 		YieldFiles:   (*Transaction).yieldFiles,
 	})

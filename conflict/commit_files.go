@@ -31,10 +31,9 @@ import (
 //   - a pause was in effect after they were written, if the transaction tells when that was;
 //   - a VACUUM was logged after that, the retention was changed, or the commits that would tell are unread.
 //
-// With CommitOptions.ConfirmFiles, the committer then looks for each file before it writes the commit. Package notice
-// covers the time from there to the commit. Other engines post no notice, but may log the start of a VACUUM. So the
-// committer first reads the commits since the files were written, within the limits of [hazards.Record.Search]. Any
-// other transaction costs no request.
+// The committer then looks for each file before it writes the commit. Package notice covers the time from there to the
+// commit. Other engines post no notice, but may log the start of a VACUUM. So the committer first reads the commits
+// since the files were written, within the limits of [hazards.Record.Search]. Any other transaction costs no request.
 
 const (
 	// The files of a group are looked for concurrently: one for each member, within these bounds.
@@ -137,15 +136,15 @@ func newFiles(t *candidate) []string {
 }
 
 // guardsFiles reports whether the committer has to protect a member's files from vacuums.
-func (c *Committer) guardsFiles(m *member) bool {
+func (m *member) guardsFiles() bool {
 	t := m.candidate
 	hasFiles := t.read.adds.len() > 0 || first[*action.CDC](t.actions) != nil
-	return c.o.ConfirmFiles && hasFiles && t.txn.ReadVersion >= 0 && !t.backfill && !t.unbackfill
+	return hasFiles && t.txn.ReadVersion >= 0 && !t.backfill && !t.unbackfill
 }
 
 // findHazards reads the unread commits that may put a member's files in danger. Usually there are none.
 func (c *Committer) findHazards(ctx context.Context, m *member) error {
-	if !c.guardsFiles(m) {
+	if !m.guardsFiles() {
 		return nil
 	}
 	if !m.beganFirst {
@@ -158,7 +157,7 @@ func (c *Committer) findHazards(ctx context.Context, m *member) error {
 
 // inDanger reports whether a vacuum may have deleted files of a member, or may do so before the commit.
 func (c *Committer) inDanger(m *member) bool {
-	if !c.guardsFiles(m) {
+	if !m.guardsFiles() {
 		return false
 	}
 	txn := m.candidate.txn
@@ -188,7 +187,7 @@ func (g *commitGroup) filesHaveAged() bool {
 	return slices.ContainsFunc(g.members, func(m *member) bool {
 		unconfirmed := !m.confirmed && !m.existed.At.IsZero() // a collector knows no ages
 		noticeEnded := m.confirmed && time.Now().Round(0).Sub(m.existed.At) >= notice.Valid
-		return g.c.guardsFiles(m) && (stalled || noticeEnded || unconfirmed && g.c.isOld(m))
+		return m.guardsFiles() && (stalled || noticeEnded || unconfirmed && g.c.isOld(m))
 	})
 }
 

@@ -38,7 +38,7 @@ func TestOldFilesOfEveryKindAreConfirmed(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := newOffice(t, listing("deletionVectors", "deletionVectors changeDataFeed"), add("old", stats(5)),
 					table(propDeletionVectors+"=true", fmt.Sprint("delta.enableChangeDataFeed=", file == "changes")))
-				c := newCommitter(t, o.store, CommitOptions{ConfirmFiles: true})
+				c := newCommitter(t, o.store, CommitOptions{})
 				defer c.Close()
 				txn := begin(t, c)
 				txn.Actions = actions
@@ -80,7 +80,7 @@ func loseFileDuringOutage(t *testing.T, failure, want error) {
 			attempted.Store(true)
 			return storetest.Fail(failure)
 		})
-		c := newCommitter(t, store, CommitOptions{ConfirmFiles: true, Budget: 4 * notice.Valid, MaxWait: time.Minute})
+		c := newCommitter(t, store, CommitOptions{Budget: 4 * notice.Valid, MaxWait: time.Minute})
 		defer c.Close()
 		txn := begin(t, c)
 		txn.Actions = parse(t, add("rows"))
@@ -119,7 +119,7 @@ func TestVacuumsSpareFilesWhileTheirCommitMayStillArrive(t *testing.T) {
 				}
 				return nil
 			})
-			c := newCommitter(t, store, CommitOptions{ConfirmFiles: true, Budget: time.Second})
+			c := newCommitter(t, store, CommitOptions{Budget: time.Second})
 			defer c.Close()
 			if _, err := c.Commit(t.Context(), txn); !errors.Is(err, tt.want) {
 				t.Fatalf("got %v, want %v", err, tt.want)

@@ -49,7 +49,7 @@ func TestFilesAreJudgedAfterTheLastRequest(t *testing.T) {
 				}
 				return nil
 			})
-			o := CommitOptions{ConfirmFiles: true, Clock: clock}
+			o := CommitOptions{Clock: clock}
 			o.Mode = Stats
 			o.RowLevel = true
 			c := newCommitter(t, store, o)
@@ -67,7 +67,6 @@ func TestOwnOffersAge(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			clock := &thawedClock{Clock: retry.Machine}
 			options := sharingChanges()
-			options.ConfirmFiles = true
 			options.Clock = clock
 			options.Budget = 24 * time.Hour
 			o, q := offering(t, options)

@@ -15,12 +15,11 @@ import (
 // [GroupCommitter.Index], and commit them with [GroupCommitter.Commit] or a [Joiner]. Open one for each table, and let
 // all goroutines share it. The caller must close it, which also closes the index.
 //
-// It turns on four options, whatever o says:
+// It turns on three options, whatever o says:
 //
 //	Mode           at least Stats: a new file is no conflict if its bounds exclude the reads
 //	RowLevel       deleting different rows of one file is no conflict
 //	ShareVersions  transactions that wait together share a version
-//	ConfirmFiles   a slow transaction can't commit files that a vacuum has deleted
 //
 // The index reports to the same Observer, and o.SharedLimit sets its size. For other options of the log or the index,
 // use [OpenIndex] and [NewGroupCommitter].
@@ -33,7 +32,6 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	o.Mode = max(o.Mode, Stats)
 	o.RowLevel = true
 	o.ShareVersions = true
-	o.ConfirmFiles = true
 	log := deltalog.Open(store, deltalog.Options{})
 	connect := func() (_ *GroupCommitter, err error) {
 		defer host.Recover(&err)

@@ -55,7 +55,6 @@ func playLongOutage(t *testing.T, fails func(storetest.Call) bool, shared, vacuu
 		return nil
 	})
 	options := sharingChanges()
-	options.ConfirmFiles = true
 	options.Budget = 10 * time.Hour
 	options.Retries = math.MaxInt32
 	options.MaxWait = 30 * time.Second

@@ -94,7 +94,8 @@ func TestOverwrittenCommitsAreReported(t *testing.T) {
 			var committers []*GroupCommitter
 			for w := range 2 {
 				random := rand.New(rand.NewPCG(seed, uint64(w)))
-				c := newGroup(t, store, GroupOptions{CommitOptions: CommitOptions{Options: Options{Observer: seen}}})
+				o := CommitOptions{Options: Options{Observer: seen}, Spark: WarnOfSpark}
+				c := newGroup(t, store, GroupOptions{CommitOptions: o})
 				committers = append(committers, c)
 				writing.Go(func() {
 					for i := range 150 {
@@ -177,7 +178,8 @@ func TestComparingTakesFewRequests(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		c.Close()
-		if distant.lists < 10 || distant.lists > 12 || distant.gets > lookBack+2 {
+		const confirmations = 2 * 600 // after a pause, they also read the newest commit
+		if distant.lists < 10 || distant.lists > 12 || distant.gets > confirmations {
 			t.Errorf("ten minutes took %d listings and %d reads", distant.lists, distant.gets)
 		}
 	})
@@ -238,6 +240,9 @@ func TestPoliciesForSpark(t *testing.T) {
 				store = mem
 			}
 			if err := store.PutIfAbsent(t.Context(), deltalog.CommitName(1), []byte(sparkCommit("s"))); err != nil {
+				t.Fatal(err)
+			}
+			if err := store.Put(t.Context(), "a", nil); err != nil { // after a month, the committer looks for it
 				t.Fatal(err)
 			}
 			c := newGroup(t, store, GroupOptions{
@@ -305,10 +310,11 @@ func TestUnreadCommitDoesNotHideSpark(t *testing.T) {
 	}
 	defer c.Close()
 	s := &c.watch.sparkDetector
-	if err := s.refuse(t.Context(), 3); !errors.Is(err, logstore.ErrNotWritten) {
+	plain := &candidate{txn: &Transaction{}}
+	if err := s.refuse(t.Context(), plain, 3); !errors.Is(err, logstore.ErrNotWritten) {
 		t.Errorf("while a commit can't be read: %v", err)
 	}
-	if err := s.refuse(t.Context(), 3); !errors.Is(err, ErrSpark) {
+	if err := s.refuse(t.Context(), plain, 3); !errors.Is(err, ErrSpark) {
 		t.Errorf("afterwards: %v", err)
 	}
 }

@@ -38,6 +38,8 @@ type member struct {
 	// beganFirst is set if the transaction began before its files were written. Every commit that can harm them is then
 	// one of its winners.
 	beganFirst bool
+	// confirmation is the number of the first confirmation of the table that counts for the member.
+	confirmation int64
 
 	basis    ledger.Basis      // of the winners that the member is checked against
 	compared ledger.Checkpoint // the last one with which its paths were compared

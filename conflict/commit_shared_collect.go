@@ -183,6 +183,7 @@ func (k *collector) round(ctx context.Context) error {
 	if step := k.next(prepareTrips * c.writer.Trip()); step.Act == pacing.Wait {
 		return k.sitOut(ctx, step)
 	}
+	confirmation := c.confirmer.expect()
 	if !k.hurried {
 		k.addListedOffers(ctx)
 	}
@@ -221,7 +222,7 @@ func (k *collector) round(ctx context.Context) error {
 	case k.next(0).Act == pacing.Wait: // by a version that this round has read
 		return nil
 	}
-	return k.write(ctx, v)
+	return k.write(ctx, v, confirmation)
 }
 
 // next returns the step before the next version. lead is as in [pacing.View].
@@ -311,9 +312,9 @@ func (k *collector) rivalSince(version int64) error {
 // write writes a version. A commit group does the write, so the rules for clean-ups and for deletion vectors are those
 // of any commit. Its outcome may stay unknown: the next round then builds another version of that number, and at most
 // one of the two gets into the log.
-func (k *collector) write(ctx context.Context, v *collection) error {
+func (k *collector) write(ctx context.Context, v *collection, confirmation int64) error {
 	c, t := k.c, v.folded
-	cg := c.newCommitGroup(t.info.TxnID(), &member{checkState: checkState{candidate: t}})
+	cg := c.newCommitGroup(t.info.TxnID(), &member{checkState: checkState{candidate: t}, confirmation: confirmation})
 	defer k.background.Go(func() { cg.deleteUnusedVectors(ctx) })
 	if !cg.mayWrite(t.next) {
 		return cmp.Or(k.catchUp(ctx), k.waitForOffers(ctx))

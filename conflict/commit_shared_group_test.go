@@ -136,7 +136,6 @@ func TestAGroupOfAppendsIsOfferedWithWhatItsMembersRead(t *testing.T) {
 func TestAnOfferHasNoFileThatAVacuumHasDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		options := sharingChanges()
-		options.ConfirmFiles = true
 		o, q := offering(t, options)
 		o.put("a", "rows")
 		q.submit(t.Context(), "a", replacing(t, o.store, "a", 1))

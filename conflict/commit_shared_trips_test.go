@@ -195,8 +195,8 @@ func TestACollectorWritesItsOwnOffersAtOnce(t *testing.T) {
 		if trips := tripsOfOffer(t, g, txns[2]); trips != 2 {
 			t.Errorf("%v round trips, want one each for the vectors and the commit", trips)
 		}
-		if trips := tripsOfOffer(t, g, txns[3]); trips != 1 {
-			t.Errorf("%v round trips for an append, want only the commit", trips)
+		if trips := tripsOfOffer(t, g, txns[3]); trips != 2 {
+			t.Errorf("%v round trips for an append, want one each for the confirmation and the commit", trips)
 		}
 	})
 }

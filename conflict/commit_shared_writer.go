@@ -34,7 +34,7 @@ type ownOffer struct {
 
 // isStale reports whether an offer has waited so long that its writer must judge its files again.
 func (c *Committer) isStale(o *ownOffer) bool {
-	return c.o.ConfirmFiles && c.since(o.made) >= offerLifetime
+	return c.since(o.made) >= offerLifetime
 }
 
 // sharesVersions reports whether the members' table has shared versions.
@@ -118,7 +118,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	}
 	// A collector doesn't check that files exist. Whether they are in danger depends on all versions that a member has
 	// read.
-	unsure := func(m *member) bool { return g.c.o.ConfirmFiles && m.candidate.txn.ReadVersion > newest.Version }
+	unsure := func(m *member) bool { return m.candidate.txn.ReadVersion > newest.Version }
 	if slices.ContainsFunc(g.members, unsure) || slices.ContainsFunc(g.members, g.c.inDanger) {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	g.offer = o // before callers are told what to resolve if they leave
 	err := g.fillOffer(ctx, o)
 	if err == nil && len(g.members) > 0 && g.c.watch != nil {
-		err = g.c.watch.refuse(ctx, newest.Version+1)
+		err = g.c.watch.refuse(ctx, g.members[0].candidate, newest.Version+1)
 	}
 	if err != nil { // too large, for example. Other errors occur again when the members are written
 		g.refusals = maxRefusals

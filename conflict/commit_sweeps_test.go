@@ -44,7 +44,7 @@ func TestSearchForVacuumsIsBounded(t *testing.T) {
 						}
 						return nil
 					})
-					u.committer = open(t, counting, CommitOptions{ConfirmFiles: true, Spark: TrustSpark})
+					u.committer = open(t, counting, CommitOptions{Spark: TrustSpark})
 					defer u.close()
 					if c.openedFirst {
 						u.core().Start(readTxn(t, u.store).head)

@@ -53,12 +53,13 @@ type tail struct {
 	latest   *deltalog.Head
 	latestAt time.Time
 
-	restarts int              // see [tail.countRestart]
-	handle   *budget.Handle   // may be nil
-	files    *filecache.Cache // of the checks; may be nil
-	hazards  *hazards.Record  // may be nil
-	ledger   *ledger.Ledger   // may be nil
-	basis    ledger.Basis     // of the versions
+	restarts  int              // see [tail.countRestart]
+	restarted func()           // is called for each restart, and must not wait; may be nil
+	handle    *budget.Handle   // may be nil
+	files     *filecache.Cache // of the checks; may be nil
+	hazards   *hazards.Record  // may be nil
+	ledger    *ledger.Ledger   // may be nil
+	basis     ledger.Basis     // of the versions
 
 	moves []*deltalog.Commit // for the next notifyMoved; nil entries are gaps
 }
@@ -249,6 +250,9 @@ func (t *tail) forgetLocked() {
 // of their files again.
 func (t *tail) countRestart() {
 	t.restarts++
+	if t.restarted != nil {
+		t.restarted()
+	}
 	if t.files != nil {
 		t.files.Clear()
 	}
@@ -460,6 +464,31 @@ func (t *tail) newestState() *deltalog.Head {
 	return t.stateOf(t.newest())
 }
 
+// A history names one course of a table's log. It changes whenever the log doesn't continue the known versions.
+type history struct {
+	table    string
+	restarts int
+}
+
+func (t *tail) history() history {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return history{table: t.table, restarts: t.restarts}
+}
+
+// newestCommit returns enough of the newest version for [deltalog.Log.CheckNotReplaced], or nil if none is known.
+func (t *tail) newestCommit() (*deltalog.Head, history) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.dropOutdatedLocked()
+	newest := t.stateOf(t.newest())
+	if c := t.commitOf(t.newest()); newest == nil && c != nil { // transactions that are filled in by hand give no state
+		newest = &deltalog.Head{Version: c.Version, Entry: c.Entry, TxnID: InfoOf(c).TxnID}
+		newest.Metadata = &action.Metadata{ID: t.table}
+	}
+	return newest, history{table: t.table, restarts: t.restarts}
+}
+
 // latestState returns the newest state that was ever known, or nil. It is for display: commits don't rely on it.
 func (t *tail) latestState() *deltalog.Head {
 	t.mu.Lock()
@@ -471,6 +500,11 @@ func (t *tail) latestState() *deltalog.Head {
 func (t *tail) commit(version int64) *deltalog.Commit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.commitOf(version)
+}
+
+// commitOf is commit for a caller that holds mu.
+func (t *tail) commitOf(version int64) *deltalog.Commit {
 	if i := version - t.first; i >= int64(t.older) && i < int64(len(t.versions)) {
 		return t.versions[i].commit
 	}

@@ -294,9 +294,10 @@ func TestLostAnswers(t *testing.T) {
 func TestAWriteThatLandsAfterItsCallerGaveUp(t *testing.T) {
 	mem := newTable(t)
 	release, landed := make(chan struct{}), make(chan struct{})
+	var writes atomic.Int64
 	store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
 		switch {
-		case c.Op == storetest.PutIfAbsent && c.N == 2: // after the listing of claims
+		case c.Op == storetest.PutIfAbsent && writes.Add(1) == 1:
 			return storetest.Late(errNetwork, release, landed)
 		case c.Op == storetest.PutIfAbsent:
 			return storetest.Fail(errNetwork)
@@ -336,11 +337,16 @@ func TestAWriteThatLandsAfterItsCallerGaveUp(t *testing.T) {
 // moment.
 func TestAnUnreadableLogAfterExists(t *testing.T) {
 	mem := newTable(t)
+	var wrote atomic.Bool
 	store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
-		if c.Op == storetest.PutIfAbsent {
+		switch {
+		case c.Op == storetest.PutIfAbsent:
+			wrote.Store(true)
 			return storetest.Retry()
+		case wrote.Load():
+			return storetest.Fail(errors.New("service unavailable"))
 		}
-		return storetest.Fail(errors.New("service unavailable"))
+		return nil
 	})
 	c := newCommitter(t, store, CommitOptions{Budget: -1, Clock: fixedClock{time.UnixMilli(1)}})
 	_, err := c.Commit(context.Background(), readTxn(t, mem, add("a")))

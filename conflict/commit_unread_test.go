@@ -71,7 +71,6 @@ func (u *unreadLog) beginByIndex(log *deltalog.Log) func() *Transaction {
 
 // eachBypass runs a test for both committers, each bypass, and with and without many later versions.
 func eachBypass(t *testing.T, o CommitOptions, version0 []string, test func(*testing.T, *unreadLog)) {
-	o.ConfirmFiles = true
 	for kind, open := range openers {
 		for name, bypass := range bypasses {
 			for _, filler := range []int{0, 50} {
@@ -205,7 +204,7 @@ func TestUnreadCommitsHideNoSpark(t *testing.T) {
 		})
 	})
 	t.Run("warn", func(t *testing.T) {
-		eachBypass(t, CommitOptions{}, version0, func(t *testing.T, u *unreadLog) {
+		eachBypass(t, CommitOptions{Spark: WarnOfSpark}, version0, func(t *testing.T, u *unreadLog) {
 			u.others(sparkCommit("s"))
 			u.fill()
 			_, err := u.commit(u.writeFile("new"))
@@ -291,12 +290,12 @@ func TestSearchForVacuumsReadsOnlyWhatIsUnread(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			u := &unreadLog{t: t, store: stamping{newTable(t)}, filler: earlier}
 			distant := storetest.Distant(u.store)
-			c := newCommitter(t, distant, CommitOptions{ConfirmFiles: true, Spark: TrustSpark})
+			c := newCommitter(t, distant, CommitOptions{Spark: TrustSpark})
 			u.begin = u.beginByIndex(deltalog.Open(u.store, deltalog.Options{}))
 			least, most := later, later+2*maxFollowed+3
 			if sameLog {
 				u.begin = u.beginByIndex(c.log)
-				least, most = 0, 1
+				least, most = 0, 2 // the confirmation of the table, and the commit
 			}
 			u.fill()
 			file := u.writeFile("new")
@@ -322,7 +321,7 @@ func TestConcurrentSearchesForVacuumsShareTheirReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := &unreadLog{t: t, store: stamping{newTable(t)}, filler: later}
 		distant := storetest.Distant(u.store)
-		g := newGroup(t, distant, GroupOptions{CommitOptions: CommitOptions{ConfirmFiles: true, Spark: TrustSpark}})
+		g := newGroup(t, distant, GroupOptions{CommitOptions: CommitOptions{Spark: TrustSpark}})
 		defer g.Close()
 		var files []*action.Add
 		for i := range callers {

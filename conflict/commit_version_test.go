@@ -268,7 +268,7 @@ func TestAGroupDoesNotReadTheVectorsThatItsCallersHaveMade(t *testing.T) {
 		}
 		var got answer
 		_, sent := distant.Trips(func() { got = <-q.answers["2"] })
-		if got.err != nil || m.lacks(got.Written) != positions(0, 1, 2) || len(sent) != 2 {
+		if got.err != nil || m.lacks(got.Written) != positions(0, 1, 2) || len(sent) != 3 { // with the confirmation
 			t.Errorf("%v, after the requests %v", got.err, sent)
 		}
 	})
@@ -444,7 +444,6 @@ func TestBeginAfterACommitTakesOneRoundTrip(t *testing.T) {
 func TestAPostponedMemberPostsItsNoticeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, o := newTable(t), sharingChanges()
-		o.ConfirmFiles = true
 		noticed := false
 		q := gathering(t, storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
 			if strings.Contains(c.Name, "/keep-") {

@@ -158,10 +158,11 @@ package conflict
 // Invariants:
 //
 //  1. Clear is a proof. Any doubt (a missing statistic, an unknown type, a predicate that cannot be evaluated, a panic)
-//     ends as a conflict or as an error, and neither allows a commit. The zero Result is undetermined.
+//     ends as a conflict or as an error, and neither allows a commit. So does a field that the proof needs and the
+//     transaction leaves out (check_declared.go). The zero Result is undetermined.
 //  2. Statistics only ever remove conflicts: a transaction that is clear in mode Off is clear in mode Stats. If
-//     skipping fails, the result is that of mode Off. There are two exceptions. Like Delta, mode Off ignores added
-//     files for a named operation whose actions change no data, and on a partitioned table if there are no Reads.
+//     skipping fails, the result is that of mode Off. There is one exception: like Delta, mode Off ignores added
+//     files for a named operation whose actions change no data.
 //  3. Winners are judged one by one in version order, whatever order they were loaded in. The winner, the file and the
 //     read that a Conflict names don't depend on scheduling.
 //  4. A winner's operation never excuses its added files: an UPDATE can move a row into the loser's predicate. The one
@@ -181,9 +182,8 @@ package conflict
 //     version right before it (commit_tail_end.go). A commit that may nevertheless lie in the log's past is
 //     acknowledged only after the log has been listed again (commit_buried.go). All other commits are read by name
 //     within that minute, or as a listing has shown them. Listings leave out buried commits: see [deltalog.Log.After].
-//  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. If the store
-//     rejects the next version, if the log was last polled more than a minute ago, and always in a local directory, it
-//     first checks that the log still has the commit of the version that it continues from.
+//  11. A committer uses the commits that it remembers (commit_tail.go) instead of reading them again. But it writes a
+//     version only after a read has confirmed that the log still has one of them (commit_confirm.go).
 //  12. A shared version has the result of its members one after the other. The first version that names an offer
 //     decides all of its transactions. This holds whichever processes collect, and wherever they stop.
 //  13. An offer is input: one that is damaged, too large or of an unknown format is rejected, and affects no other.

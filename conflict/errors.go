@@ -97,6 +97,8 @@ const (
 	ApplicationAdvanced Reason = "APPLICATION_ADVANCED" // a txn that the transaction read was updated
 	// The table already has the transaction's batches of applications (txn), or later ones.
 	BatchCommitted Reason = "BATCH_COMMITTED"
+	// The winner has a later batch of an application than the transaction, whose own batch the table lacks.
+	BatchOvertaken Reason = "BATCH_OVERTAKEN"
 	// The winner changed a metadata domain that the transaction read or changes.
 	DomainChanged Reason = "DOMAIN_CHANGED"
 	// One transaction backfills row tracking while the other removes it.
@@ -115,6 +117,9 @@ var ErrConflict = errors.New("conflict with a concurrent transaction")
 // It also matches the error of an [Engine] that finds the transaction's own commit among the winners. That error is no
 // conflict, see [AlreadyCommitted].
 var ErrAlreadyCommitted = errors.New("the table already has this batch")
+
+const overtakenAdvice = "Send the rows again under a new number, unless the later batch includes them. " +
+	"Give each source its own application id, with only one batch in flight."
 
 // A WinnerInfo describes a commit that got in first, as far as its commitInfo does.
 type WinnerInfo struct {
@@ -154,7 +159,7 @@ type Conflict struct {
 	Cause error `json:"-"`
 
 	Feature string // FEATURE_…: the table feature
-	App     string // APPLICATION_ADVANCED, BATCH_COMMITTED: the application id
+	App     string // APPLICATION_ADVANCED, BATCH_…: the application id
 	// AppVersion is the number of the application's batch (txn.version) that the table has; nil unless App is set.
 	AppVersion *int64
 	// Found is set for BATCH_COMMITTED if the log still has the commit of batch AppVersion. Winner is that commit then.
@@ -434,6 +439,7 @@ var hints = map[Reason]string{
 	ApplicationAdvanced: "Two runs of one streaming query, or two writers with the same application id, are active " +
 		"at the same time. Stop one of them, or give each its own id or checkpoint. If the winner is an earlier " +
 		"commit of this program, set ReadVersion to its version.",
+	BatchOvertaken: overtakenAdvice,
 	BatchCommitted: "A restarted source sends its last batch again. Skip this batch and continue with the next " +
 		"number. If the numbers started over, give the source a new application id.",
 	DomainChanged:   "Both transactions write the same metadata domain. Retry the operation from a fresh read.",

@@ -116,6 +116,8 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	defer host.Recover(&err)
 	ctx, end := labels.Begin(ctx, labels.Select, x.name, x.Head().Metadata)
 	defer end()
+	const polls = true
+	confirmation := logOps.State(x.log).ExpectCommit(polls)
 	newest, err := x.polls.Do(ctx, struct{}{})
 	if err != nil {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
@@ -125,6 +127,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 		return nil, err
 	}
 	txn.origin = origin{index: x, jumps: newest.jumps}
+	txn.confirmation = confirmation
 	return txn, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -221,7 +222,8 @@ func TestRequestsOfAKeptTransaction(t *testing.T) {
 			k.mustAppend(t, batch("s", i), add(fmt.Sprint("f", i)))
 			time.Sleep(50 * time.Second)
 		}
-		if got := strings.Join(s.asked, ""); got != strings.Repeat("PUT", 10) {
+		// After a pause, the table is confirmed by its witness and its newest commit.
+		if got := strings.Join(s.asked, ""); !regexp.MustCompile(`^((GET){0,2}PUT){10}$`).MatchString(got) {
 			t.Error(got)
 		}
 	})

@@ -116,9 +116,16 @@ func (r *rowTable) txn(operation string, reads []string, actions ...action.Actio
 	r.t.Helper()
 	txn := race{protocol: vectorProtocol, table: table(propDeletionVectors + "=true")}.transaction(r.t)
 	txn.CommitInfo, txn.Actions, txn.ReadTimestamp = infoOf(operation), actions, new(time.Now().UnixMilli())
-	// As ReadFrom does.
+	// As ReadFrom does. A committer compares the commit of that version with the log.
+	read := deltalog.CommitName(txn.ReadVersion)
+	_ = r.store.PutIfAbsent(context.Background(), read, []byte(`{"commitInfo":{}}`)) // most logs begin after it
+	_, entry, err := r.store.Get(context.Background(), read, 1<<20)
+	if err != nil {
+		r.t.Fatal(err)
+	}
 	txn.head = &deltalog.Head{
 		Version: txn.ReadVersion, Protocol: txn.Protocol, Metadata: txn.Metadata, NewestAt: time.Now(),
+		Entry: entry,
 	}
 	for _, sql := range reads {
 		txn.Reads = append(txn.Reads, Read{SQL: sql})

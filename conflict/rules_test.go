@@ -232,6 +232,9 @@ func TestRestoreBringsBackFilesWithRowIDs(t *testing.T) {
 	store := newTable(t)
 	txn := readTxn(t, store, `{"commitInfo":{"operation":"RESTORE"}}`,
 		add("f", `"baseRowId":1`, `"defaultRowCommitVersion":1`))
+	if err := store.Put(t.Context(), "f", nil); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn); err != nil {
 		t.Error(err)
 	}

@@ -36,6 +36,7 @@ type Transaction struct {
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
 	began         time.Time      // when they were filled in
 	origin        origin         // of head; zero unless an Index has begun the transaction
+	confirmation  int64          // of the table, which began with the transaction; 0 if there is none
 	describedAs   string         // the id that Describe has made, which no other transaction has
 	// filledMark and filledTimestamp show whether the caller has changed these fields since.
 	filledMark, filledTimestamp filledValue
@@ -87,7 +88,7 @@ type Transaction struct {
 	// Actions are the actions to commit, prepared for version ReadVersion+1, without commitInfo. Without any, the reads
 	// are still checked. Set DataChange in each add and remove, unless the transaction only rearranges rows.
 	Actions []action.Action
-	// WrittenSince is when the writer began to write the files of Actions, for CommitOptions.ConfirmFiles. Set it if
+	// WrittenSince is when the writer began to write the files of Actions, which a vacuum may delete. Set it if
 	// deletion vectors or change data were written before the version was read. Data files have their own times.
 	//
 	// For the operation RESTORE, it is when the first of the files was removed from the table; zero means long ago.
@@ -438,6 +439,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.head, t.Txns = h, nil
 	t.began = time.Now()
 	t.origin = origin{}
+	t.confirmation = 0
 	if tailOps.ListsBatches(h) {
 		batches, _ := h.Txns()
 		t.Txns = maps.Collect(batches)

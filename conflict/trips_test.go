@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -30,6 +29,7 @@ var openers = map[string]func(testing.TB, logstore.Store, CommitOptions) opened{
 }
 
 // A program that appends again and again pays one round trip for each append, by whatever way it says what it read.
+// From the third append on, the read that confirms the table runs beside the commit before.
 func TestAppendingAgainIsOneRoundTrip(t *testing.T) {
 	created := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() // when the time of a bubble begins
 	tables := map[string][]string{
@@ -55,8 +55,7 @@ func TestAppendingAgainIsOneRoundTrip(t *testing.T) {
 									t.Fatalf("%+v, %v; want version %d", got, err, i+1)
 								}
 							})
-							if opens := i == 0 && strings.Contains(way, "begins"); !opens &&
-								(trips != 1 || len(sent) != 1) {
+							if i >= 2 && (trips != 1 || len(sent) != 2) {
 								t.Errorf("append %d: %d round trips: %v", i, trips, sent)
 							}
 						}
@@ -95,7 +94,8 @@ func TestRoundTripsAfterCommitsOfOthers(t *testing.T) {
 						t.Fatalf("%+v, %v", got, err)
 					}
 				})
-				if trips > tt.trips {
+				const confirmation = 1 // the transaction has no Begin that could start it earlier
+				if trips > tt.trips+confirmation {
 					t.Errorf("after %d commits of others: %d round trips, want %d; %d requests",
 						tt.others, trips, tt.trips, len(sent))
 				}
@@ -103,6 +103,9 @@ func TestRoundTripsAfterCommitsOfOthers(t *testing.T) {
 		}
 	}
 }
+
+// firstConfirmations is how many versions wait for the read that confirms the table, before it runs beside the commits.
+const firstConfirmations = 2
 
 // Callers that append again as soon as they have their answers share each version.
 func TestRoundTripsOfManyAppenders(t *testing.T) {
@@ -129,7 +132,7 @@ func TestRoundTripsOfManyAppenders(t *testing.T) {
 			}
 			group.Wait()
 		})
-		if trips > 12 {
+		if trips > 12+firstConfirmations {
 			t.Errorf("640 appends took %d round trips and %d requests", trips, len(sent))
 		}
 	})
@@ -161,7 +164,7 @@ func TestRoundTripsOfAppendersThatWork(t *testing.T) {
 				callers.Wait()
 			})
 			t.Logf("%s of work: %d round trips and %d requests", work, trips, len(sent))
-			if trips > 14 {
+			if trips > 14+firstConfirmations {
 				t.Errorf("with %s of work, 640 appends took %d round trips", work, trips)
 			}
 		})

@@ -109,6 +109,9 @@ func TestACommitterKeptForWeeks(t *testing.T) {
 				shift.Store(int64(time.Duration(r.IntN(9)-4) * 20 * time.Minute))
 			}
 			path := fmt.Sprint("own", i)
+			if err := s.Mem.Put(t.Context(), path, nil); err != nil { // an old transaction looks for its files
+				t.Fatal(err)
+			}
 			for try := 0; ; try++ {
 				txn = ways[way](t, c, txn, last)
 				txn.Actions = parse(t, add(path, stats(1+r.IntN(9))))

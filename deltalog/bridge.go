@@ -45,9 +45,10 @@ func init() {
 		ListsBatches:   func(h *Head) bool { return !h.partial },
 	})
 	bridge.Register(bridge.Views[Log, Head, CommitFile, ledger.Checkpoint]{
-		ForSelection: (*Log).forSelection,
-		Respelling:   (*Log).respelling,
-		Relist:       (*Log).relist,
+		CheckWritable: (*Log).checkWritable,
+		ForSelection:  (*Log).forSelection,
+		Respelling:    (*Log).respelling,
+		Relist:        (*Log).relist,
 	})
 	bridge.Register(bridge.Commits[Commit]{
 		AddKey:        (*Commit).addKey,

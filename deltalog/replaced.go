@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -21,13 +22,33 @@ var ErrReplaced = errors.New("the table was deleted or replaced")
 // CheckNotReplaced returns an error that matches [ErrReplaced] if the log is no longer the one that a head was read
 // from. It usually takes one request.
 func (l *Log) CheckNotReplaced(ctx context.Context, known *Head) error {
+	return l.checkNotReplaced(ctx, known, l.continuesTable)
+}
+
+// checkWritable is like [Log.CheckNotReplaced] for a caller that is about to write. It also fails if the head's commit
+// is missing, although no checkpoint covers it. The later commits then stem from writers that haven't noticed a drop.
+func (l *Log) checkWritable(ctx context.Context, known *Head) error {
+	return l.checkNotReplaced(ctx, known, func(ctx context.Context, known *Head) (bool, error) {
+		newest, err := l.Head(ctx)
+		isKnown := func(r Range) bool { return r.First <= known.Version && known.Version <= r.Last }
+		if gap, ok := errors.AsType[*GapError](err); ok && !gap.CleanedUp && slices.ContainsFunc(gap.Missing, isKnown) {
+			return false, nil
+		}
+		return isSameTable(known, newest, err)
+	})
+}
+
+// checkNotReplaced calls continues if the commit of a head doesn't decide.
+func (l *Log) checkNotReplaced(
+	ctx context.Context, known *Head, continues func(context.Context, *Head) (bool, error),
+) error {
 	// Version numbers prove nothing, and neither do sizes: a program that fills a table again writes commits of the
 	// same lengths. So it compares the head's commit. If that leaves it open, as after a clean-up, the id of the table
 	// decides.
 	verdict, err := l.compareCommit(ctx, known)
 	same := verdict == ledger.Same
 	if err == nil && verdict == ledger.Unknown {
-		same, err = l.continuesTable(ctx, known)
+		same, err = continues(ctx, known)
 	}
 	if err != nil || same {
 		return err
@@ -147,6 +168,11 @@ func (l *Log) continuesTable(ctx context.Context, known *Head) (bool, error) {
 		return true, nil
 	}
 	newest, err := l.Head(ctx)
+	return isSameTable(known, newest, err)
+}
+
+// isSameTable is [Log.continuesTable], given the results of [Log.Head].
+func isSameTable(known, newest *Head, err error) (bool, error) {
 	switch {
 	case errors.Is(err, ErrNoTable):
 		return false, nil

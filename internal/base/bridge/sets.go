@@ -129,9 +129,10 @@ type Tails[Log, Head, CommitFile, Parts any] struct {
 // Views has functions of package deltalog, by which a view of a log finds out that the log contradicts it. Checkpoint
 // is that of package ledger.
 type Views[Log, Head, CommitFile, Checkpoint any] struct {
-	ForSelection func(*Log, *Head) *Head
-	Respelling   func(l *Log, ctx context.Context, known Checkpoint) (Checkpoint, error)
-	Relist       func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
+	CheckWritable func(l *Log, ctx context.Context, known *Head) error
+	ForSelection  func(*Log, *Head) *Head
+	Respelling    func(l *Log, ctx context.Context, known Checkpoint) (Checkpoint, error)
+	Relist        func(l *Log, ctx context.Context, first, last int64, watched bool) ([]CommitFile, error)
 }
 
 // Commits has functions of package deltalog, by which the index of files applies a commit, and package conflict makes a
@@ -150,6 +151,7 @@ type Commits[Commit any] struct {
 type Transactions[Transaction, Basis any] struct {
 	Basis        func(*Transaction) Basis
 	ConfirmPaths func(t *Transaction, paths ...string)
+	Expect       func(t *Transaction, confirmation int64) // see ExpectCommit in package tablestate
 	YieldFiles   func(*Transaction)
 }
 
@@ -183,6 +185,7 @@ type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	HeadWithBatches func(g *GroupCommitter, ctx context.Context, app *string) (*Head, error)
 	SetOwner        func(*CommitOptions, Owner)
 	SetSize         func(g *GroupCommitter, counted *Head)
+	UnlessOvertaken func(g *GroupCommitter, ctx context.Context, began *Head, actions []action.Action, err error) error
 }
 
 // Matchers has functions of package rows, by which a data file confirms what the log says about it.

@@ -12,6 +12,9 @@ import (
 // CommitInterval is the property with the least time between two versions.
 const CommitInterval = "deltaskip.minCommitInterval"
 
+// TrustSpark is the property which declares that no Spark overwrites the commits of a table.
+const TrustSpark = "deltaskip.trustSpark"
+
 const ownPrefix = "deltaskip."
 
 // own has the properties of deltaskip. Other engines store them without a check, so an invalid value stops no work: it
@@ -21,6 +24,7 @@ var own = []definition{
 	{key: "deltaskip.keys", values: anyText}, // package conflict compares it with the schema
 	{key: CommitInterval, values: shortTime},
 	{key: "deltaskip.sharedVersions", values: boolean},
+	{key: TrustSpark, values: boolean},
 	{key: "deltaskip.kafka.vacuum", values: boolean},
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// An Owner is what a part of this module passes to its committer, beside the public options. All fields may be nil.
+// An Owner is what a part of this module passes to its committer, beside the public options. All fields may be zero.
 type Owner struct {
 	// Line replaces the committer's own line of claims. The owner then polls the claims while it opens the table.
 	Line *claims.Line
@@ -23,6 +23,9 @@ type Owner struct {
 	Restarted func()
 	// Prefetch runs a read into the owner's cache in the background. Its context ends when the owner is closed.
 	Prefetch func(read func(context.Context))
+	// IsTable says that the owner is an open table, whose calls aren't the committer's. It calls Begin for reads, too,
+	// and joins calls in one transaction. So it announces its commits itself, and tells which call was overtaken.
+	IsTable bool
 }
 
 // A Committer is a conflict.GroupCommitter, whose package imports this one.

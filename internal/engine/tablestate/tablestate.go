@@ -34,6 +34,18 @@ type State struct {
 
 	// Added is about how many files the versions of this process have added. It only decides when to compact.
 	Added atomic.Int64
+
+	// Committer is what [State.ExpectCommit] calls. The newest open committer of the log sets it.
+	Committer atomic.Pointer[func(polls bool) int64]
+}
+
+// ExpectCommit tells the log's committer that a transaction begins, so that it confirms the table meanwhile. It returns
+// the number of that confirmation, or 0 if there is none. polls says that the transaction polls the log itself.
+func (s *State) ExpectCommit(polls bool) int64 {
+	if expect := s.Committer.Load(); expect != nil {
+		return (*expect)(polls)
+	}
+	return 0
 }
 
 // Cached returns the store for the contents of commits, checksum files and checkpoints, given the log's own.

@@ -48,9 +48,10 @@ func Overwrite(
 			return table.Requiring("the predicate of the overwrite: "+shortened(w.text), w.where)
 		},
 	}
+	reply := t.beginAnswer()
 	defer func() {
 		w.rows.Finish(ctx, err)
-		err = t.unlessResent(ctx, o.Actions, err) // the other writer may have been an earlier copy of this batch
+		err = reply(ctx, o.Actions, err) // the other writer may have been an earlier copy of this batch
 		if err == errNotConfirmed {
 			err = w.refusal
 		}

@@ -97,12 +97,13 @@ func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Option
 }
 
 func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
+	reply := q.target.beginAnswer()
 	budget := q.target.newBudget(r.o.Options)
 	a := q.submit(ctx, r, budget)
 	if a.route != final {
 		a.Result, a.err = mergeAlone(ctx, q.target.within(budget), r)
 	}
-	return afterConflicts(r.conflicts, a.Result), q.target.unlessResent(ctx, r.o.Actions, a.err)
+	return afterConflicts(r.conflicts, a.Result), reply(ctx, r.o.Actions, a.err)
 }
 
 // afterConflicts adds the attempts that a call has lost in the queue to its result.

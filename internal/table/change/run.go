@@ -39,8 +39,9 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 		x.once = true // its caller sums up the parts
 		return x.run(ctx, x.try)
 	}
+	reply := t.beginAnswer()
 	result, err := x.run(ctx, x.attempt)
-	return result, t.unlessResent(ctx, slices.Concat(w.Actions, o.Actions), err)
+	return result, reply(ctx, slices.Concat(w.Actions, o.Actions), err)
 }
 
 var errNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")

@@ -37,10 +37,11 @@ func (t Target) within(b *retry.Budget) Target {
 	return t
 }
 
-// unlessResent is [live.Table.UnlessResent]. Within a transaction, that is left to the transaction as a whole.
-func (t Target) unlessResent(ctx context.Context, actions []action.Action, err error) error {
+// beginAnswer must be called when a call begins. It returns [live.Batches.Answer]. Within a transaction, that is left
+// to the transaction as a whole.
+func (t Target) beginAnswer() func(context.Context, []action.Action, error) error {
 	if t.sandbox != nil {
-		return err
+		return func(_ context.Context, _ []action.Action, err error) error { return err }
 	}
-	return t.table.UnlessResent(ctx, actions, err)
+	return t.table.Batches().Answer
 }

@@ -44,8 +44,9 @@ func (s *Transactor) Transact(ctx context.Context, o Options, f func(*Tx) error)
 	}
 	s.active.Add(1)
 	defer s.active.Add(-1)
+	reply := s.queue.target.beginAnswer()
 	result, err := s.newTransaction(o, f).carryOut(ctx)
-	return result, s.queue.target.unlessResent(ctx, o.Actions, err)
+	return result, reply(ctx, o.Actions, err)
 }
 
 // Delete is like the function [Delete]. A small delete shares a version with the transactions that are under way.
@@ -69,7 +70,8 @@ func (s *Transactor) Update(
 func (s *Transactor) change(
 	ctx context.Context, o Options, shared func(*Tx) (Result, error), st *statement,
 ) (result Result, err error) {
-	defer func() { err = s.queue.target.unlessResent(ctx, o.Actions, err) }()
+	reply := s.queue.target.beginAnswer()
+	defer func() { err = reply(ctx, o.Actions, err) }()
 	others := s.active.Add(1) - 1
 	defer s.active.Add(-1)
 	if others == 0 || conflict.TableIsolation(s.state.Head().Metadata).Level != conflict.Serializable {

@@ -26,6 +26,7 @@ var errNotAllowed = fmt.Errorf("%w, which doesn't allow its clients to compact (
 
 // begin counts the files of the newest version that is known. If the log no longer has that version, it polls.
 func (c *compactor) begin(ctx context.Context, o Options) error {
+	c.call.ExpectNoCommit()
 	err := c.beginKnown(ctx, o)
 	_, cleanedUp := errors.AsType[*deltalog.VersionError](err)
 	if !cleanedUp && !errors.Is(err, deltalog.ErrReplaced) {

@@ -278,6 +278,7 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 		defer c.beginHeavyWork(ctx, groups)()
 	}
 	for isFirst := true; len(groups) > 0; isFirst = false {
+		c.call.ExpectCommit()
 		n := c.inOneCommit(groups)
 		loaded, err := c.loadSources(ctx, groups[:n], isFirst)
 		if err != nil {

@@ -54,7 +54,6 @@ var routes = map[string]func(*testing.T, logstore.Store, conflict.Observer) func
 	"schedule": func(t *testing.T, store logstore.Store, observer conflict.Observer) func() error {
 		log := deltalog.Open(store, deltalog.Options{})
 		var o conflict.GroupOptions
-		o.ConfirmFiles = true
 		o.Observer = observer
 		s := &schedules.Schedule{
 			Index:     must(conflict.OpenIndex(t.Context(), log, conflict.IndexOptions{})),

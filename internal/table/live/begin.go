@@ -44,6 +44,34 @@ func (s *State) Env() predicate.Env { return predicate.Env{Zone: s.o.Zone, Now: 
 // Begin implements [Versions].
 func (s *State) Begin(ctx context.Context) (*conflict.Transaction, error) { return s.group.Begin(ctx) }
 
+// BeginOwn is Begin for a transaction that the program is going to commit itself.
+func (s *State) BeginOwn(ctx context.Context) (*conflict.Transaction, error) {
+	txn, err := s.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	const polls = false
+	transactionOps.Expect(txn, s.table.expect(polls))
+	return txn, nil
+}
+
+// BeginOwnWhere is like BeginOwn for BeginWhere. It polls the log while it selects, so the version is the newest.
+func (s *State) BeginOwnWhere(
+	ctx context.Context, reads ...conflict.Read,
+) (txn *conflict.Transaction, files []params.File, err error) {
+	const polls = true
+	confirmation := s.table.expect(polls)
+	err = s.Read(ctx, func(ctx context.Context, _ Version) (_ func(), err error) {
+		txn, files, err = s.BeginWhere(ctx, reads...)
+		return nil, err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	transactionOps.Expect(txn, confirmation)
+	return txn, files, nil
+}
+
 // BeginChange implements [Versions].
 func (s *State) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
 	return s.beginChange(ctx, nil, reads)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -19,14 +18,17 @@ import (
 type Call struct {
 	table *Table
 
-	version  int64            // that the work began on
-	metadata *action.Metadata // of that version; nil if the work hasn't begun
-	polled   bool             // the call has polled the log, so every version that it begins on now is current
-	current  bool
-	passedOn bool
+	version       int64            // that the work began on
+	metadata      *action.Metadata // of that version; nil if the work hasn't begun
+	polled        bool             // the call has polled the log, so every version that it begins on now is current
+	current       bool
+	passedOn      bool
+	expectsCommit bool // the table is confirmed beside the work
 
 	reading *Reading  // keeps this process from deleting what the call needs; nil if the caller sees to that
 	began   time.Time // no file of the call is older; zero before the work has begun
+
+	confirmation int64 // of the table, which runs beside the work; 0 if there is none
 }
 
 // Do runs the work of a call, and makes sure that its answer is about the table as it is.
@@ -39,7 +41,7 @@ type Call struct {
 // So work runs at most twice, and only after it has committed nothing. A call that commits costs no extra request.
 func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
 	t.NoteCall()
-	c := &Call{table: t, reading: t.readers.BeginCall(NoVersion)}
+	c := &Call{table: t, expectsCommit: true, reading: t.readers.BeginCall(NoVersion)}
 	defer c.reading.End()
 	err := work(c)
 	if c.metadata == nil || c.current || c.passedOn || isNoAnswer(ctx, err) {
@@ -79,39 +81,6 @@ func WithCause(ctx context.Context, err error) error {
 	return &own
 }
 
-// UnlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change
-// that is sent again works on its own effect, and may refuse before a commit compares the numbers. For example, the
-// second payment of 80 finds only 20. Its caller must get [conflict.ErrAlreadyCommitted] instead, because the payment
-// was made.
-//
-// The newest version that is known is at least the one that the change has refused, so no poll of the log is needed.
-func (t *Table) UnlessResent(ctx context.Context, actions []action.Action, refusal error) error {
-	if refusal == nil || t.Validate == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
-		return refusal
-	}
-	batches := slices.DeleteFunc(slices.Clone(actions), func(a action.Action) bool {
-		batch, _ := a.(*action.Txn)
-		return batch == nil
-	})
-	if len(batches) == 0 || isNoAnswer(ctx, refusal) {
-		return refusal
-	}
-	txn, err := t.versions.Begin(ctx)
-	if err == nil {
-		txn.Actions = batches
-		err = t.Validate(ctx, txn)
-	}
-	switch {
-	case errors.Is(err, conflict.ErrAlreadyCommitted):
-		return err
-	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction):
-		return refusal
-	}
-	// Callers must not take the refusal for final, so it is only quoted.
-	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %s",
-		err, errtext.Cause(refusal))
-}
-
 // Begin is [Versions].Begin.
 func (c *Call) Begin(ctx context.Context) (*conflict.Transaction, error) {
 	txn, err := c.table.versions.Begin(ctx)
@@ -149,6 +118,19 @@ func (c *Call) BeginAt(version int64, m *action.Metadata) {
 func (c *Call) BeginWriting() {
 	if c.began.IsZero() {
 		c.began = time.Now()
+	}
+	if c.expectsCommit {
+		c.ExpectCommit()
+	}
+}
+
+// ExpectNoCommit declares that the work seldom commits, so the table isn't confirmed before [Call.ExpectCommit].
+func (c *Call) ExpectNoCommit() { c.expectsCommit = false }
+
+// ExpectCommit starts the read that confirms the table, so that the next commit doesn't wait for it.
+func (c *Call) ExpectCommit() {
+	if c.confirmation == 0 && c.table.expect != nil {
+		c.confirmation = c.table.expect(c.polled)
 	}
 }
 
@@ -207,6 +189,10 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 	}
 	if txn.WrittenSince.IsZero() || c.began.Before(txn.WrittenSince) {
 		txn.WrittenSince = c.began // an attempt may use files of the attempts before it
+	}
+	if c.confirmation != 0 {
+		transactionOps.Expect(txn, c.confirmation)
+		c.confirmation = 0 // a later attempt or commit of this call starts its own
 	}
 	committed, err := c.table.commitCounting(ctx, txn)
 	if err == nil {

@@ -87,6 +87,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.Readers = &s.table.readers
 	s.table.AwaitTurn = func(lead time.Duration) { committerOps.AwaitTurn(s.group, lead) }
 	s.table.Validate = s.Validate
+	s.table.expect = logOps.State(log).ExpectCommit
 	s.table.Warn = s.warn
 	s.table.Turns = line
 	s.table.Turns.ReportTo(s.Report)
@@ -119,7 +120,6 @@ func (s *State) Open(ctx context.Context, head *deltalog.Head) (err error) {
 func (s *State) commitOptions() conflict.GroupOptions {
 	o := s.o.Commit
 	o.Moved = s.moved
-	o.ConfirmFiles = true
 	o.Observer = observer{s}
 	if s.o.Commit.Observer != nil {
 		o.Observer = conflict.Observers(observer{s}, s.o.Commit.Observer)
@@ -127,7 +127,7 @@ func (s *State) commitOptions() conflict.GroupOptions {
 	if o.DataFiles == nil {
 		o.DataFiles = s.rows.store
 	}
-	owner := opening.Owner{Line: s.table.Turns, Memory: s.memory, Restarted: s.files.Reset}
+	owner := opening.Owner{Line: s.table.Turns, Memory: s.memory, Restarted: s.files.Reset, IsTable: true}
 	owner.Prefetch = func(read func(context.Context)) { s.table.Cleanups.Go(func() { read(s.table.open) }) }
 	committerOps.SetOwner(&o.CommitOptions, owner)
 	return o

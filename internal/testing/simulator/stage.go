@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -137,10 +138,24 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		// again, a commit may already be in the winners' cache.
 		case inLog && (a.cached || a.epoch.Load() > 1):
 		default:
-			return a.fileFault(c)
+			return onlyInCalls(a.fileFault(c))
 		}
 		return nil
 	})}
+}
+
+// inBackground marks the context of a committer's own work.
+type inBackground struct{}
+
+// onlyInCalls spares the reads by which a committer confirms the table. They run beside the writer's steps, so their
+// faults would make a run depend on the order of goroutines. The fault may be nil.
+func onlyInCalls(fault storetest.Fault) storetest.Fault {
+	return func(ctx context.Context, do func() error) error {
+		if fault == nil || ctx.Value(inBackground{}) != nil {
+			return do()
+		}
+		return fault(ctx, do)
+	}
 }
 
 // fileFault returns the fault for a call that may come in any order.
@@ -156,11 +171,17 @@ func (a *actor) fileFault(c storetest.Call) storetest.Fault {
 	return nil
 }
 
-// vectorsName matches the path of a file of deletion vectors. Committers give random names to merged ones.
-var vectorsName = regexp.MustCompile(`\S*deletion_vector_\S*\.bin`)
+// Committers give random names to merged deletion vectors, and to notices.
+var (
+	vectorsName = regexp.MustCompile(`\S*deletion_vector_\S*\.bin`)
+	noticeName  = regexp.MustCompile(notice.Dir + `/\S*`)
+)
 
 // lasting replaces the file names in a text that may differ when a run is repeated.
-func lasting(text string) string { return vectorsName.ReplaceAllString(text, "deletion vector") }
+func lasting(text string) string {
+	text = vectorsName.ReplaceAllString(text, "deletion vector")
+	return noticeName.ReplaceAllString(text, "notice")
+}
 
 // isDown draws whether the store is down. An outage lasts for several calls.
 func (a *actor) isDown() bool {

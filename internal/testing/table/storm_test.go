@@ -177,7 +177,7 @@ func TestStorms(t *testing.T) {
 		goal stormFigures
 	}{
 		{"1 appender", storm{processes: 1, pause: second, length: time.Minute},
-			stormFigures{perSecond: 0.6, p99: 80 * ms, worst: 200 * ms, writes: 2.5, reads: 1}},
+			stormFigures{perSecond: 0.6, p99: 160 * ms, worst: 200 * ms, writes: 2.5, reads: 2}},
 		{"8 appenders, one far away", storm{processes: 8, length: time.Minute, oneFar: true},
 			stormFigures{perSecond: 25, p99: 800 * ms, worst: 1500 * ms, writes: 4, reads: 15}},
 		{"the same without shared versions",

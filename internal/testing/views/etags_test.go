@@ -184,7 +184,8 @@ func TestETagsReloadNoIndex(t *testing.T) {
 						must(maintenance.Checkpoint(t.Context(), logOf(g), maintenance.CheckpointOptions{}))
 					}
 				}
-				index := openCommitter(t, g).Index()
+				index := must(conflict.OpenIndex(t.Context(), logOf(g), conflict.IndexOptions{}))
+				defer index.Close()
 				removal(t, index, "ID = 1")
 				if checkpointed == 1 {
 					g.rewrite(t, 2, "", "")
@@ -310,7 +311,9 @@ func TestLoneWriterReadsItsCommitsAtMostOnce(t *testing.T) {
 	}
 	t.Log(requests)
 	const forOpening = 3
-	if requests["equal tags"] > 2*commits || requests["a tag per route"] > requests["equal tags"]+commits+forOpening {
+	const confirmations = 2 * commits // after a pause, each reads two commits
+	equal := requests["equal tags"]
+	if equal > 2*commits+confirmations || requests["a tag per route"] > equal+commits+forOpening {
 		t.Error("too many requests")
 	}
 }

@@ -137,15 +137,17 @@ func TestRequestsOfALoneWriter(t *testing.T) {
 		"Get _last_checkpoint": 1, "List other": 1, "Get commit": 1,
 		"List claims": 1,
 	}
+	// A poll lists the log and reads its newest commit. Another read confirms the table.
+	each := requests{
+		"PutIfAbsent commit": commits, "List claims": claimPolls, "List other": commits, "Get commit": 2 * commits,
+	}
 	for _, route := range []struct {
 		name string
 		open func(*testing.T, logstore.Store) writer
 		want requests
 	}{
-		{"Table", tableWriter, requests{"PutIfAbsent commit": commits, "List claims": claimPolls}},
-		{"OpenCommitter", committerWriter, requests{
-			"PutIfAbsent commit": commits, "List claims": claimPolls, "List other": commits, "Get commit": commits,
-		}},
+		{"Table", tableWriter, each},
+		{"OpenCommitter", committerWriter, each},
 	} {
 		run(t, route.name, func(t *testing.T) {
 			store, take := counted(create(t, &storetest.Mem{}))

@@ -113,20 +113,14 @@ func (s *Steps) End() {
 	}
 }
 
-// commitNotices says once why a command doesn't commit. A table logs nothing if it has an observer, so this one also
-// warns of Spark.
+// commitNotices says once why a command doesn't commit.
 type commitNotices struct {
 	to     io.Writer
 	paused sync.Once
 }
 
 func (n *commitNotices) Observe(_ context.Context, event conflict.Event) {
-	switch e := event.(type) {
-	case conflict.Waited:
-		if e.Paused {
-			n.paused.Do(func() { fmt.Fprintln(n.to, "Waiting, because the table is paused by deltaskip pause.") })
-		}
-	case conflict.SparkSeen:
-		fmt.Fprintln(n.to, "Warning:", e)
+	if e, ok := event.(conflict.Waited); ok && e.Paused {
+		n.paused.Do(func() { fmt.Fprintln(n.to, "Waiting, because the table is paused by deltaskip pause.") })
 	}
 }

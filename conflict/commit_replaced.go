@@ -1,0 +1,83 @@
+package conflict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// This file keeps a committer from writing to a table that has taken the place of its own.
+
+// errReplaced is the error of a transaction whose table is no longer in the store.
+var errReplaced = fmt.Errorf("another table has replaced this one: %w", ErrCleanedUp)
+
+// confirmTable returns an error unless the store still has the members' table: see commit_confirm.go.
+func (g *commitGroup) confirmTable(ctx context.Context) error {
+	if g.c.arbiter != nil { // a catalog knows the table by its id
+		return nil
+	}
+	// The oldest member decides. A wait for the read of each newcomer would halve the rate of a busy committer.
+	number := g.members[0].confirmation
+	for _, m := range g.members {
+		number = min(number, m.confirmation)
+	}
+	r, err := g.c.confirmer.await(ctx, number)
+	g.confirmed = r
+	isAboutGroup := r != nil && r.history == g.history
+	switch {
+	case err != nil:
+	case isAboutGroup && r.changed != nil:
+		err = g.c.leaveTable(ctx, r.changed)
+		g.c.ledger.Contradict(r.changed.Version) // a stray commit could confirm any other view of the old table
+	case !isAboutGroup || logstore.IsLocal(g.c.log.Guarded()): // on a disk, one more read all but closes the window
+		err = g.c.checkNotReplaced(ctx, cmp.Or(g.previous(), g.members[0].candidate.txn.head))
+	}
+	switch {
+	case err == nil, errors.Is(err, ErrCleanedUp):
+		return err
+	case temporary(err): // ErrNotWritten causes a retry
+		return errtext.Errorf("conflict: confirming that the table still exists: %w: %w", logstore.ErrNotWritten, err)
+	}
+	return errtext.Errorf("conflict: confirming that the table still exists: %w", err)
+}
+
+// previous returns what is known of the version before the next one, or nil.
+func (g *commitGroup) previous() *deltalog.Head {
+	version := nextOf(g.members) - 1
+	txn := g.members[0].candidate.txn
+	if txn.head != nil && txn.head.Version == version {
+		return txn.head
+	}
+	return g.c.tail.at(txn.tableID(), version)
+}
+
+// checkNotReplaced returns an error if the log no longer continues a known version: another table has taken the place
+// of the one that was read, and a transaction must not go on there. It compares nothing if the version is nil.
+func (c *Committer) checkNotReplaced(ctx context.Context, known *deltalog.Head) error {
+	if known == nil {
+		return nil
+	}
+	if err := c.log.CheckNotReplaced(ctx, known); !errors.Is(err, deltalog.ErrReplaced) {
+		return err
+	}
+	return c.leaveTable(ctx, known)
+}
+
+// leaveTable forgets a table whose log no longer has a version, and returns the error for its transactions.
+func (c *Committer) leaveTable(ctx context.Context, changed *deltalog.Head) error {
+	strays := c.confirmer.doubtAll()
+	c.tail.forget()
+	if c.watch != nil {
+		_ = c.watch.compare(ctx) // the next comparison includes the same commits
+	}
+	c.deleteStrays(ctx, strays)
+	return fmt.Errorf(
+		"conflict: not committed: version %d has changed: it was overwritten, or another table has replaced "+
+			"this one: %w",
+		changed.Version, ErrCleanedUp)
+}

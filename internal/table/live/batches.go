@@ -1,0 +1,77 @@
+package live
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+)
+
+// Batches gives one call of a user the right answer about its numbered batches.
+type Batches struct {
+	table *Table
+	state *State         // nil if the table's versions are not those of an open table
+	began *deltalog.Head // the newest version that was known when the call began
+}
+
+// Batches must be called when a user's call begins, before it waits or reads a stream.
+func (t *Table) Batches() Batches {
+	b := Batches{table: t}
+	if s, ok := t.versions.(*State); ok {
+		b.state = s
+		b.began = s.Head()
+	}
+	return b
+}
+
+// Answer returns the error for the caller of a change with some actions, given the error of that change.
+func (b Batches) Answer(ctx context.Context, actions []action.Action, err error) error {
+	return b.UnlessOvertaken(ctx, actions, b.unlessResent(ctx, actions, err))
+}
+
+// UnlessOvertaken is Answer for a call that only its commit can refuse. See [conflict.ErrOvertaken].
+func (b Batches) UnlessOvertaken(ctx context.Context, actions []action.Action, err error) error {
+	if err == nil || b.state == nil {
+		return err
+	}
+	return committerOps.UnlessOvertaken(b.state.group, ctx, b.began, actions, err)
+}
+
+// unlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change
+// that is sent again works on its own effect, and may refuse before a commit compares the numbers. For example, the
+// second payment of 80 finds only 20. Its caller must get [conflict.ErrAlreadyCommitted] instead, because the payment
+// was made.
+//
+// The newest version that is known is at least the one that the change has refused, so no poll of the log is needed.
+func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refusal error) error {
+	t := b.table
+	if refusal == nil || t.Validate == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
+		return refusal
+	}
+	batches := slices.DeleteFunc(slices.Clone(actions), func(a action.Action) bool {
+		batch, _ := a.(*action.Txn)
+		return batch == nil
+	})
+	if len(batches) == 0 || isNoAnswer(ctx, refusal) {
+		return refusal
+	}
+	txn, err := t.versions.Begin(ctx)
+	if err == nil {
+		txn.Actions = batches
+		err = t.Validate(ctx, txn)
+	}
+	switch {
+	case errors.Is(err, conflict.ErrAlreadyCommitted):
+		return err
+	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction):
+		return refusal
+	}
+	// Callers must not take the refusal for final, so it is only quoted.
+	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %s",
+		err, errtext.Cause(refusal))
+}

@@ -1,0 +1,230 @@
+package defaults
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/bucket"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/maintenance"
+)
+
+func drawWorld(t *rapid.T) *world {
+	w := &world{files: &storetest.Mem{}}
+	w.trip = rapid.SampledFrom([]time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecond}).Draw(t, "trip")
+	w.overwritten = rapid.Bool().Draw(t, "like S3")
+	if rapid.Bool().Draw(t, "shared versions") {
+		w.properties = map[string]string{conflict.SharedVersionsProperty: "true"}
+	}
+	return w
+}
+
+// window is more than the time before a write in which a drop may go unnoticed.
+func (w *world) window() time.Duration { return time.Second + 4*w.trip }
+
+func idsFrom(first int64, n int) (ids []int64) {
+	for i := range int64(n) {
+		ids = append(ids, first+i)
+	}
+	return ids
+}
+
+// cleanUp writes a checkpoint, and deletes all commits before it.
+func (w *world) cleanUp() {
+	log := deltalog.Open(w.files, deltalog.Options{})
+	written := must(maintenance.Checkpoint(ctx, log, maintenance.CheckpointOptions{}))
+	for version := range written.Version {
+		_ = w.files.Delete(ctx, deltalog.CommitName(version))
+	}
+}
+
+// A write after a drop fails, or is in the table that the folder has by then. Any other write succeeds.
+func TestAWriteAfterADrop(t *testing.T) {
+	pauses := rapid.SampledFrom([]time.Duration{0, 300 * time.Millisecond, 5 * time.Second, 30 * time.Second})
+	events := []string{"nothing", "others commit", "clean-up", "drop", "drop and create", "restore a backup"}
+	rapid.Check(t, func(t *rapid.T) {
+		w, route := drawWorld(t), drawRoute(t)
+		before := rapid.SliceOfN(pauses, 1, 5).Draw(t, "pauses before")
+		event := rapid.SampledFrom(events).Draw(t, "event")
+		versions := rapid.IntRange(0, 7).Draw(t, "versions of others")
+		backedUp := rapid.IntRange(0, len(before)-1).Draw(t, "writes in the backup")
+		duringCall := rapid.Bool().Draw(t, "during the next call") && callsWork(route)
+		rapid.SyncTest(t, func(t *rapid.T) {
+			w.create()
+			writer := routes[route](w.connect())
+			defer writer.close()
+			var backup map[string][]byte
+			for i, pause := range before {
+				time.Sleep(pause)
+				if i == backedUp {
+					backup = w.contents()
+				}
+				if err := writer.write(int64(i), noWork); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(10 * w.trip) // for the checksum file
+			happen := sync.OnceFunc(func() {
+				w.undergo(event, idsFrom(100, versions), backup)
+				if duringCall || w.trip > 0 || event == "restore a backup" {
+					time.Sleep(w.window())
+				}
+			})
+			if !duringCall {
+				synctest.Wait()
+				happen()
+			}
+			harmless := slices.Index(events, event) < 3
+			for _, id := range idsFrom(200, 3) {
+				err := writer.write(id, happen)
+				has, unreadable := w.has(id)
+				switch {
+				case event == "drop" && (err == nil || !errors.Is(unreadable, deltaskip.ErrNoTable)):
+					t.Fatalf("id %d: the write returned %v, and a reader gets %v", id, err, unreadable)
+				case event != "drop" && (unreadable != nil || has != (err == nil)):
+					t.Fatalf("id %d: the write returned %v; found: %t, %v", id, err, has, unreadable)
+				case harmless && err != nil && !(event == "clean-up" && errors.Is(err, conflict.ErrCleanedUp)):
+					t.Fatalf("id %d: %v", id, err)
+				case event != "drop" && id == 202 && err != nil:
+					t.Fatalf("the writer doesn't recover: %v", err)
+				}
+			}
+		})
+	})
+}
+
+func (w *world) undergo(event string, ids []int64, backup map[string][]byte) {
+	switch event {
+	case "others commit":
+		w.append(ids...)
+	case "clean-up":
+		w.cleanUp()
+	case "drop":
+		w.drop(0)
+	case "drop and create":
+		w.drop(0)
+		w.create(ids...)
+	case "restore a backup":
+		w.drop(0)
+		for name, data := range backup {
+			_ = w.files.Put(ctx, name, data)
+		}
+	}
+}
+
+// A writer that never rests is always between a confirmation and its write, so a drop leaves stray commits. They must
+// not confirm the old table, nor keep the new one from being read.
+func TestADropUnderABusyWriter(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w, route := drawWorld(t), drawRoute(t)
+		w.trip = 50 * time.Millisecond
+		callers := rapid.IntRange(1, 3).Draw(t, "callers")
+		dropAt := time.Duration(rapid.IntRange(500, 1000).Draw(t, "milliseconds")) * time.Millisecond
+		rapid.SyncTest(t, func(t *rapid.T) {
+			w.create()
+			writer := routes[route](w.connect())
+			end := time.Now().Add(dropAt + 2*w.window())
+			acknowledged := make([]map[int64]time.Time, callers)
+			var calling sync.WaitGroup
+			for c := range callers {
+				acknowledged[c] = map[int64]time.Time{}
+				calling.Go(func() {
+					for id := int64(c); time.Now().Before(end); id += int64(callers) {
+						if writer.write(id, noWork) == nil {
+							acknowledged[c][id] = time.Now()
+						} else {
+							time.Sleep(w.trip)
+						}
+					}
+				})
+			}
+			time.Sleep(dropAt)
+			w.drop(0)
+			w.create()
+			noticed := time.Now().Add(w.window())
+			calling.Wait()
+			writer.close()
+			later := 0
+			for _, times := range acknowledged {
+				for _, id := range slices.Sorted(maps.Keys(times)) {
+					if times[id].Before(noticed) {
+						continue
+					}
+					later++
+					if has, err := w.has(id); !has {
+						t.Fatalf("id %d was acknowledged, and is lost: %v", id, err)
+					}
+				}
+			}
+			if later == 0 {
+				_, err := w.has(0)
+				t.Fatalf("no write has reached the new table, whose reader gets: %v", err)
+			}
+		})
+	})
+}
+
+// A drop lists the files first, so it spares the commits that are written while it deletes. The witness is older.
+func TestASlowDropStopsABusyWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{files: &storetest.Mem{}, trip: 100 * time.Millisecond}
+		w.create()
+		writer := routes["NewGroupCommitter"](w.connect())
+		defer writer.close()
+		dropped := make(chan time.Time, 1)
+		time.AfterFunc(50*time.Second, func() { // the witness has been replaced twice by then
+			w.drop(10 * time.Millisecond)
+			dropped <- time.Now()
+		})
+		began := time.Now()
+		for writer.write(1, noWork) == nil && time.Since(began) < 2*time.Minute {
+		}
+		stopped := time.Now()
+		if end := <-dropped; stopped.Sub(began) < 50*time.Second || stopped.After(end.Add(w.window())) {
+			t.Errorf("the writer stopped after %s, and the drop ended after %s", stopped.Sub(began), end.Sub(began))
+		}
+	})
+}
+
+// The confirmation is one small read, which takes no time beside the upload of a data file.
+func TestTheCostOfAConfirmation(t *testing.T) {
+	for _, route := range []string{"Append", "Table.Commit", "NewCommitter", "NewGroupCommitter"} {
+		t.Run(route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const trip, writes = 50 * time.Millisecond, 8
+				w := &world{files: &storetest.Mem{}}
+				w.create()
+				files := bucket.Over(w.files)
+				writer := routes[route](files.Connect(bucket.Line{Trip: trip, Timing: bucket.Exact}))
+				defer writer.close()
+				upload := func() { time.Sleep(trip) }
+				if err := writer.write(0, upload); err != nil {
+					t.Fatal(err)
+				}
+				began := time.Now()
+				_, before := files.Requests()
+				for id := range int64(writes) {
+					if err := writer.write(id, upload); err != nil {
+						t.Fatal(err)
+					}
+				}
+				_, after := files.Requests()
+				got := fmt.Sprintf("%d reads in %d round trips", after-before, time.Since(began)/trip)
+				if want := fmt.Sprintf("%d reads in %d round trips", writes, 2*writes); got != want {
+					t.Errorf("got %s, want %s", got, want)
+				}
+			})
+		})
+	}
+}

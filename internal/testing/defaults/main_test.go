@@ -1,0 +1,13 @@
+// Package defaults tests that no route to a commit loses a row with default options, and that harmless work goes on.
+package defaults
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
+)
+
+// TestMain fails when the tests leave a goroutine behind.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

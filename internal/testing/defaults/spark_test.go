@@ -1,0 +1,102 @@
+package defaults
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+)
+
+const (
+	trustSpark = "deltaskip.trustSpark"
+	day        = 24 * time.Hour
+)
+
+func (w *world) version() int64 {
+	return must(deltalog.Open(w.files, deltalog.Options{}).Head(ctx)).Version
+}
+
+// commitAs writes an empty version in the name of an engine.
+func (w *world) commitAs(engine string) {
+	const info = `{"commitInfo":{"timestamp":%d,"operation":"WRITE","isBlindAppend":true,"engineInfo":%q}}` + "\n"
+	text := fmt.Appendf(nil, info, time.Now().UnixMilli(), engine)
+	if err := w.files.PutIfAbsent(ctx, deltalog.CommitName(w.version()+1), text); err != nil {
+		panic(err)
+	}
+}
+
+// A write fails exactly if Spark has committed lately, may overwrite commits in the store, and isn't trusted. Reads
+// always work, and so does the change that trusts Spark.
+func TestAWriteBesideSpark(t *testing.T) {
+	const spark = "Apache-Spark/4.1.0 Delta-Lake/4.4.0"
+	engines := rapid.SampledFrom([]string{spark, spark, "Databricks-Runtime/17.3", "delta-rs:py-1.8.0", "Trino"})
+	rapid.Check(t, func(t *rapid.T) {
+		w, route := drawWorld(t), drawRoute(t)
+		w.overwritten = w.overwritten || rapid.Bool().Draw(t, "like S3, more often")
+		engine := engines.Draw(t, "engine")
+		opensFirst := rapid.Bool().Draw(t, "the writer is open before")
+		later := rapid.SampledFrom([]int{0, 1, 5, 60}).Draw(t, "later versions")
+		age := rapid.SampledFrom([]time.Duration{0, time.Hour, 7 * day, 9 * day}).Draw(t, "age")
+		rapid.SyncTest(t, func(t *rapid.T) {
+			w.create(1)
+			var writer writer
+			if opensFirst {
+				writer = routes[route](w.connect())
+				if err := writer.write(2, noWork); err != nil {
+					t.Fatal(err)
+				}
+			}
+			w.commitAs(engine)
+			w.append(idsFrom(100, later)...)
+			time.Sleep(age)
+			if !opensFirst {
+				writer = routes[route](w.connect())
+			}
+			defer writer.close()
+
+			overwrites := engine == spark || strings.HasPrefix(engine, "Databricks")
+			refused := w.overwritten && overwrites && age < 8*day
+			version := w.version()
+			err := writer.write(3, noWork)
+			if !refused {
+				if err != nil {
+					t.Fatal(err)
+				}
+				return
+			}
+			if !errors.Is(err, conflict.ErrSpark) || !strings.Contains(err.Error(), trustSpark) || w.version() != version {
+				t.Fatalf("got %v, and version %d after %d", err, w.version(), version)
+			}
+			if rapid.Bool().Draw(t, "Spark stays away") {
+				time.Sleep(9 * day)
+			} else {
+				w.readAndTrust(t)
+			}
+			err = writer.write(3, noWork)
+			if errors.Is(err, conflict.MetadataChanged) { // as after any change of properties
+				err = writer.write(3, noWork)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		})
+	})
+}
+
+func (w *world) readAndTrust(t *rapid.T) {
+	table := must(deltaskip.Open(ctx, w.connect(), quiet))
+	defer table.Close()
+	if n, err := table.Count(ctx, deltaskip.Where("id = 1")); n != 1 || err != nil {
+		t.Fatalf("counted %d rows: %v", n, err)
+	}
+	if _, err := table.SetProperties(ctx, map[string]string{trustSpark: "true"}); err != nil {
+		t.Fatal(err)
+	}
+}
