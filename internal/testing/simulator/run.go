@@ -405,6 +405,8 @@ func (r *run) outcome(w *work, done conflict.Committed, err error) error {
 		return r.judge(w, f)
 	case errors.Is(err, conflict.ErrOutcomeUnknown):
 		r.report.Unknown++
+	case errors.Is(err, conflict.ErrTransaction) && len(w.files) > 0 && len(w.conds)+len(w.opaque) == 0 && !w.whole:
+		r.report.Failed++ // it names no predicate, so nothing proves that it may pass a winner's new files
 	case !r.faulty:
 		return fmt.Errorf("%s failed: %w", w.describe(), err)
 	default:
