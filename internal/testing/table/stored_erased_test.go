@@ -28,6 +28,6 @@ func TestStoredUpsertThatErased(t *testing.T) {
 
 	table := openQuiet(t, store, deltaskip.Options{})
 	must(table.Delete(ctx, "level > 5.5"))
-	must(deltaskip.UpsertRows(ctx, table, []levelRow{{ID: 3, Note: new("again")}})) // the row loses no value of on
+	must(deltaskip.UpsertRows(ctx, table, []levelRow{{ID: 3, Note: new("again")}}, "id")) // the row loses no value of on
 	checkRows("true", "3 NULL again", "4 4.5 NULL", "5 5.5 new")
 }
