@@ -51,6 +51,8 @@ func TestScanSeesTheCommitsOfOthers(t *testing.T) {
 			t.Errorf("%d rows before a delete, and %d after it (%v); want %d before", len(found), n, err, left)
 		}
 	}
+	// Each version is at least a millisecond after the one before, so the times of fast commits run ahead of the clock.
+	time.Sleep(time.Duration(writer.Head().Version+1) * time.Millisecond)
 	if n, err := reader.Count(t.Context(), deltaskip.Query{Time: time.Now()}); n != 7 {
 		t.Errorf("%d rows now: %v", n, err)
 	}
