@@ -50,8 +50,8 @@ func (t *Table) Update(
 // nothing changes. UpdateWith releases any other result. If other writers have committed meanwhile, set may be called
 // again for some of the rows, also after it has returned an error. It is never called by two goroutines at once.
 //
-// Rows that don't fit the table are an error, as in [Table.AppendWith]. Otherwise UpdateWith behaves like
-// [Table.DeleteWith].
+// Rows that don't fit the table are an error, as in [Table.AppendWith]. So is a new struct that lacks a field in which
+// the row has a value. Otherwise UpdateWith behaves like [Table.DeleteWith].
 func (t *Table) UpdateWith(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o ChangeOptions,
 ) (ChangeResult, error) {

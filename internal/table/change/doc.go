@@ -102,6 +102,7 @@
 //  10. False statistics in the log can hide rows from a change, but don't make it take others. Only a file, or its
 //     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it is missing.
 //     A lost deletion vector doesn't make its data file unreadable. Such a file can only go whole.
-//  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing.
+//  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing. An update
+//     erases none in a field that its new value lacks.
 //  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.
 package change

@@ -348,3 +348,41 @@ func TestUpsertThatWouldEraseFailsAloneInItsGroup(t *testing.T) {
 		checkRows(t, d.Table, "0 0 0", "1 2 (null)", "5 5 5", "7 7 (null)", "9 9 9")
 	})
 }
+
+// Invariant 11.
+func TestUpdateErasesNoFieldThatItLacks(t *testing.T) {
+	type older struct{ S struct{ A int64 } }
+	type newer struct {
+		S struct {
+			A int64
+			B *int64
+		}
+	}
+	ctx := t.Context()
+	for _, inTransaction := range []bool{false, true} {
+		rows := parse(t, `[{"id":1,"s":{"a":1,"b":2}},{"id":2,"s":{"a":1}},{"id":3}]`,
+			"id", bigint, "s", structOf("a", bigint, "b", bigint))
+		table := tableOf(t, rows, ways["vectors"])
+		update := func(where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error)) (err error) {
+			if !inTransaction {
+				_, err = table.Update(ctx, where, set)
+				return err
+			}
+			_, err = table.Transact(ctx, func(tx *deltaskip.Tx) error {
+				_, err := tx.Update(ctx, where, set)
+				return err
+			})
+			return err
+		}
+		err := update("true", deltaskip.Set(older{}))
+		if bad, ok := errors.AsType[*deltaskip.RowError](err); !ok || bad.Column != "s.b" {
+			t.Errorf("a row with a value in the field: %v", err)
+		}
+		if err := update("id > 1", deltaskip.Set(older{})); err != nil {
+			t.Errorf("rows that lose nothing: %v", err)
+		}
+		if err := update("id = 1", deltaskip.Set(newer{})); err != nil {
+			t.Errorf("an explicit NULL: %v", err)
+		}
+	}
+}

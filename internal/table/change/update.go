@@ -146,7 +146,33 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 		return nil, fmt.Errorf("the function returned %d rows for %d: an update neither adds nor deletes rows",
 			changed.NumRows(), old.NumRows())
 	}
-	return table.Updated(old, changed, u.files.Allocator)
+	updated, err := table.Updated(old, changed, u.files.Allocator)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkFieldsKept(old, updated, changed.Schema()); err != nil {
+		updated.Release()
+		return nil, err
+	}
+	return updated, nil
+}
+
+// checkFieldsKept returns an error if an update erases a value in a field that its function has left out of a struct.
+// given is the schema of the function's result. Columns that it leaves out keep their values.
+func checkFieldsKept(old, updated arrow.RecordBatch, given *arrow.Schema) error {
+	for _, g := range gapsAmong(old.Schema(), given, "") {
+		for row := 0; g.below != nil && row < int(old.NumRows()); row++ {
+			path := g.lost(value{old.Column(g.position), row}, value{updated.Column(g.position), row})
+			if path != "" {
+				return &datafile.RowError{
+					Row: int64(row), Column: path,
+					Reason: "the new value lacks the field " + path + ", and the row has a value in it: " +
+						"add the field, with NULL to erase the value",
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // call calls set when no other goroutine does. It returns a copy of the result, because the next call may fill the same
