@@ -115,8 +115,8 @@ func (t *Table) Append(ctx context.Context, batches ...arrow.RecordBatch) (Commi
 //
 // An append shares a version only with other appends, so a stream that skips changes of rows still gets its rows.
 //
-// Each call makes a file, and small files make a table slow to read. So collect rows for some seconds before you append
-// them. A [Collector] does this for many callers.
+// Each call makes a file, except that small appends beside upserts may share one. Small files make a table slow to
+// read, so collect rows for some seconds before you append them. A [Collector] does this for many callers.
 func (t *Table) AppendWith(
 	ctx context.Context, o AppendOptions, batches ...arrow.RecordBatch,
 ) (Committed, error) {
@@ -124,6 +124,16 @@ func (t *Table) AppendWith(
 		return Committed{}, err
 	}
 	defer t.enter().Leave(ctx)
+	numbers := t.live.Batches()
+	committed, shared, err := t.appendShared(ctx, o, batches)
+	if !shared {
+		committed, err = t.appendAlone(ctx, o, batches)
+	}
+	return committed, numbers.UnlessOvertaken(ctx, o.Actions, err)
+}
+
+// appendAlone writes batches to files of their own, and commits them.
+func (t *Table) appendAlone(ctx context.Context, o AppendOptions, batches []arrow.RecordBatch) (Committed, error) {
 	a := t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
 		for i := 0; i < len(batches) && yield(batches[i], nil); i++ {
 		}
@@ -143,7 +153,9 @@ func (t *Table) AppendStream(
 ) (Committed, error) {
 	a := t.newAppend(o, batches)
 	a.rows.Once = true
-	return a.commit(ctx)
+	numbers := t.live.Batches()
+	committed, err := a.commit(ctx)
+	return committed, numbers.UnlessOvertaken(ctx, o.Actions, err)
 }
 
 // checkBatches refuses record batches that are nil or released.
@@ -178,10 +190,9 @@ func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, 
 
 func (a *blindAppend) commit(ctx context.Context) (Committed, error) {
 	ctx = a.t.live.Cleanups.Adopt(ctx)
-	batches := a.t.live.Batches()
 	err := a.t.live.Do(ctx, func(c *live.Call) error { return a.run(ctx, c) })
 	a.rows.Finish(ctx, err)
-	return a.committed, batches.UnlessOvertaken(ctx, a.o.Actions, err)
+	return a.committed, err
 }
 
 // run writes and commits the rows. If another writer changes the definition, it writes them again: they were checked

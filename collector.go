@@ -41,7 +41,7 @@ const lastCommit = time.Second
 
 // collected are the rows of one call.
 type collected struct {
-	ctx       context.Context // ends only lastCommit after the caller's deadline
+	ctx       context.Context // in a Collector, it ends only lastCommit after the caller's deadline
 	batch     *Txn            // nil if the rows have no number
 	rows      []arrow.RecordBatch
 	schema    *arrow.Schema // of the first batch; nil if there is none
@@ -49,6 +49,17 @@ type collected struct {
 	done      chan struct{} // is closed when there is a result:
 	committed Committed
 	err       error
+}
+
+func newCollected(ctx context.Context, rows []arrow.RecordBatch) *collected {
+	one := &collected{ctx: ctx, rows: rows, done: make(chan struct{})}
+	if len(rows) > 0 {
+		one.schema = rows[0].Schema()
+	}
+	for _, batch := range rows {
+		one.count += batch.NumRows()
+	}
+	return one
 }
 
 // answer gives the call its result, unless its caller has left with an earlier one.
@@ -90,16 +101,19 @@ func (c *Collector) Append(
 	if err := checkBatches(rows); err != nil {
 		return Committed{}, err
 	}
-	own := &collected{ctx: context.WithoutCancel(ctx), rows: rows, done: make(chan struct{})}
-	if len(rows) > 0 {
-		own.schema = rows[0].Schema()
-	}
-	for _, batch := range rows {
-		own.count += batch.NumRows()
-	}
+	own := newCollected(context.WithoutCancel(ctx), rows)
+	actions := c.Options.Actions
 	if source != "" {
 		own.batch = &Txn{AppID: source, Version: batch, LastUpdated: new(time.Now().UnixMilli())}
+		actions = append(slices.Clip(actions), own.batch)
 	}
+	numbers := c.Table.live.Batches() // a higher number may commit while the rows wait
+	committed, err := c.await(ctx, own)
+	return committed, numbers.UnlessOvertaken(context.WithoutCancel(ctx), actions, err)
+}
+
+// await joins the queue, and returns the outcome of the rows. ctx is the caller's.
+func (c *Collector) await(ctx context.Context, own *collected) (Committed, error) {
 	c.setUp.Do(func() {
 		c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit, InOrder: sameSource}
 		c.queue.Spare = &gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit}
@@ -165,7 +179,8 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	var committed Committed
 	var err error
 	panicked := guard.Call(func() error {
-		committed, err = c.Table.AppendWith(host.Shared(ctx, c.Table.live.Life), o, rows...)
+		defer c.Table.enter().Leave(ctx)
+		committed, err = c.Table.appendAlone(host.Shared(ctx, c.Table.live.Life), o, rows)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit

@@ -76,6 +76,79 @@ func TestAppendedRowsShareNoVersionWithChanges(t *testing.T) {
 	})
 }
 
+func TestAppendsBesideUpsertsShareFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantTable(t, ways["vectors"], 2)
+		misfit := parse(t, `[{"id":"x"}]`, "id", varchar)
+		const callers, rounds = 20, 10
+		var appending atomic.Int64
+		appending.Store(callers)
+		var versions sync.Map
+		together(t, 2*callers, func(i int64) (err error) {
+			if i >= callers {
+				for appending.Load() > 0 && err == nil {
+					_, err = d.Upsert(t.Context(), batchOf(row{i, 0, 0}), "id")
+				}
+				return err
+			}
+			defer appending.Add(-1)
+			time.Sleep(time.Millisecond) // so the upserts are under way
+			for round := range int64(rounds) {
+				var o deltaskip.AppendOptions
+				if i%2 == 0 {
+					o.Actions = []deltaskip.Action{&deltaskip.Txn{AppID: string(rune('a' + i)), Version: round}}
+				}
+				rows := batchOf(row{1000 + 100*round + i, 0, 0})
+				committed, err := d.AppendWith(t.Context(), o, rows)
+				if err != nil {
+					return err
+				}
+				versions.Store(committed.Version, true)
+				if i != 0 || round != rounds-1 {
+					continue
+				}
+				if _, err := d.AppendWith(t.Context(), o, rows); !errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+					t.Errorf("a resent batch: %v", err)
+				}
+				if _, err := d.Append(t.Context(), misfit); err == nil {
+					t.Error("a row that doesn't fit was appended")
+				}
+			}
+			return nil
+		})
+		files := 0
+		for version := range versions.Range {
+			for range commitOf(t, d.store, version.(int64)).Adds() {
+				files++
+			}
+		}
+		n, err := d.Count(t.Context(), deltaskip.Where("id >= 1000"))
+		if n != callers*rounds || err != nil || files > callers*rounds/4 {
+			t.Errorf("%d appends have made %d rows in %d files: %v", callers*rounds, n, files, err)
+		}
+	})
+}
+
+func TestCollectedBatchThatIsOvertakenWhileItWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantTable(t, ways["vectors"], 2)
+		collector := &deltaskip.Collector{Table: d.Table, MaxDelay: time.Minute}
+		together(t, 2, func(i int64) error {
+			if i == 0 {
+				_, err := collector.Append(t.Context(), "job", 1, batchOf(row{10, 0, 0}))
+				if !errors.Is(err, deltaskip.ErrOvertaken) || errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+					t.Errorf("got %v, want ErrOvertaken", err)
+				}
+				return nil
+			}
+			time.Sleep(time.Second)
+			o := deltaskip.AppendOptions{Actions: []deltaskip.Action{&deltaskip.Txn{AppID: "job", Version: 2}}}
+			_, err := d.AppendWith(t.Context(), o, batchOf(row{11, 0, 0}))
+			return err
+		})
+	})
+}
+
 func TestUpsertsAndAppendsOfOneKeyTakeTurns(t *testing.T) {
 	for _, numbered := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -49,6 +50,7 @@ const (
 type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
+	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
 
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
@@ -138,6 +140,8 @@ func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) an
 		return goOn
 	}
 	r.small = true
+	q.keyed.Add(1)
+	defer q.keyed.Add(-1)
 	return q.await(c)
 }
 

@@ -188,6 +188,13 @@ func (s *reservations) beginCommit(isAppend bool) (end func()) {
 	}
 }
 
+// anyGranted reports whether some rows are reserved.
+func (s *reservations) anyGranted() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.line, func(r *reservation) bool { return r.granted })
+}
+
 // holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes
 // only if some rows are reserved.
 func (s *reservations) holdBack(c *call, writes func(*View) *footprint) bool {

@@ -37,6 +37,20 @@ func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (e
 	}
 }
 
+// LetsAppendShare reports whether an append should wait for others, to share their files. It should if it is small, and
+// upserts are under way. While rows are reserved, each append goes alone, so that only those with such rows wait.
+func (q *Queue) LetsAppendShare(batch arrow.RecordBatch) bool {
+	if q.keyed.Load() == 0 || q.target.table.NoteCall() || q.target.reservations.anyGranted() {
+		return false
+	}
+	var bytes int64
+	err := guard.Call(func() error {
+		bytes = (&datafile.Rows{RecordBatch: batch}).Bytes()
+		return nil
+	})
+	return err == nil && batch.NumRows() > 0 && batch.NumRows() <= maxCallRows && bytes <= maxCallBytes
+}
+
 // holdBackAppends reserves the keys of a group for one attempt, if the group has lost to a blind append. Appends commit
 // beside the queue, so a steady stream of them with the group's keys would win every time.
 func (x *execution) holdBackAppends(ctx context.Context) (release func()) {
