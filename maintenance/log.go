@@ -54,9 +54,9 @@ type CleanedLog struct {
 // has a wrong sum that later ones may have copied, the log stays until a checkpoint with a right one has expired. After
 // an error or a crash, the next call goes on.
 //
-// If a checkpoint has no checksum file, CleanLog also reads the expired commits from the checkpoint before it on. If
-// the checkpoint that stays has lost a file or a deletion vector, or has a file that they removed, CleanLog deletes
-// nothing, and fails with [deltalog.ErrMismatch].
+// If a checkpoint has no checksum file, CleanLog also reads the expired commits. If the checkpoint that stays has lost
+// a file or a deletion vector, or has a file that they removed, CleanLog deletes nothing, and fails with
+// [deltalog.ErrMismatch].
 //
 // If the store refuses a file, CleanLog deletes the others as far as that is safe, and returns both their count and an
 // error.

@@ -49,6 +49,7 @@ func TestCleanUpStopsAtACheckpointThatTheCommitsContradict(t *testing.T) {
 		"a loss that a checksum file counted":  "lose" + many + " lowSum copy",
 		"a file that only a checkpoint has":    "copy expire commit lose",
 		"a loss long after the last checksum":  "sum copy" + many + " lose",
+		"a loss beside a right checksum file":  "sum lose" + many + " copy",
 		"a loss before a later checksum file":  "lose commit lowSum",
 		"a loss whose tombstones have expired": "nextWeek commit prune commit lose",
 	} {
@@ -197,7 +198,7 @@ func TestCleanUpNeedsTheCommitsThatNoChecksumFileVouchesFor(t *testing.T) {
 		"commit sum copy commit copy":      false,
 		"commit copy commit sum copy":      true,
 		"sum copy commit commit sum copy":  false,
-		"sum copy commit copy commit copy": false, // the comparison begins at the first checkpoint
+		"sum copy commit copy commit copy": true,
 		"commit brokenSum copy":            true,
 	} {
 		table := scriptedTable(t, script)

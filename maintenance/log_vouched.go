@@ -6,9 +6,10 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// A checksum file vouches for the checkpoint of its version, and so for the commits since the checkpoint before it. A
-// later checksum file doesn't, because its writer may have counted the files of a wrong checkpoint. Each checkpoint
-// copies the one before it. So after a checkpoint without a checksum file, nothing vouches for the later ones either.
+// Checksum files vouch for the expired commits only if the checkpoint that stays agrees with one, and each checkpoint
+// before it has one. After a checkpoint without a checksum file, a writer may have counted the files of a wrong
+// checkpoint. The checksum files of older checkpoints prove nothing by themselves, because a clean-up doesn't compare
+// them. So if anything is in doubt, all expired commits are compared.
 
 // An olderLog has what a listing shows of the log up to some version. It keeps nothing for an ordinary commit.
 type olderLog struct {
@@ -82,22 +83,22 @@ func (l *olderLog) unvouched(base listedCheckpoint, i inspection) *stretch {
 	}
 	run := l.runs[at]
 	s := &stretch{first: run.first, base: base, metadata: i.metadata, large: l.large}
+	vouched := i.Verified && (base.hasChecksum || i.UsedOlderFiles)
 	for _, c := range l.checkpoints {
 		if c.version < run.first-1 || c.version >= base.version {
 			continue
 		}
-		beginsLog := run.first > 0 && c.version <= run.first // an earlier clean-up has deleted what could contradict it
-		if beginsLog || c.hasChecksum {
+		if run.first > 0 && c.version <= run.first { // an earlier clean-up has deleted what could contradict it
 			s.older = &c
 			s.first = c.version + 1
 			continue
 		}
+		vouched = vouched && c.hasChecksum
 		if s.older == nil && run.first > 0 { // only this checkpoint has the files from before the commits
 			s.older = &c
 		}
-		return s
 	}
-	if i.Verified && (base.hasChecksum || i.UsedOlderFiles) {
+	if vouched {
 		return nil
 	}
 	return s
