@@ -56,11 +56,20 @@ const usualPrefix = 2
 
 var alphanumeric = regexp.MustCompile(`^[0-9A-Za-z]+$`)
 
-// isRandomPrefix reports whether a folder may be one that writers choose at random. They do so with column mapping,
-// too.
+// isRandomPrefix reports whether a folder may be one that writers choose at random. In other tables, a short name such
+// as v1 is a person's choice.
 func isRandomPrefix(m *action.Metadata, folder string) bool {
+	if !hasRandomPrefixes(m) {
+		return false
+	}
 	hasChosenLength := strconv.Itoa(len(folder)) == m.Configuration["delta.randomPrefixLength"]
 	return (len(folder) == usualPrefix || hasChosenLength) && alphanumeric.MatchString(folder)
+}
+
+// hasRandomPrefixes reports whether writers put a table's files into random folders. Column mapping makes them do so.
+func hasRandomPrefixes(m *action.Metadata) bool {
+	mapping := strings.ToLower(m.Configuration["delta.columnMapping.mode"])
+	return m.Enabled("delta.randomizeFilePrefixes") || mapping == "name" || mapping == "id"
 }
 
 // sparePeoplesFiles moves the files that people may have made from Files to Kept. It follows [Unused.trace], which

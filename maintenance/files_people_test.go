@@ -49,7 +49,7 @@ func TestVacuumTakesOrphansAndSparesPeoplesFiles(t *testing.T) {
 		"old/" + ofSpark, "backup/p=1/" + ofSpark, "p=1/backup/" + ofSpark, id + "/data.parquet",
 		"backup/deletion_vector_" + id + ".bin", "backup/" + filename.New("t", "", 0),
 	}
-	table := newTable(t, map[string]string{"delta.randomPrefixLength": "5"})
+	table := newTable(t, map[string]string{"delta.randomizeFilePrefixes": "true", "delta.randomPrefixLength": "5"})
 	for _, name := range slices.Concat(orphans, peoples) {
 		table.put(name)
 	}
@@ -60,6 +60,27 @@ func TestVacuumTakesOrphansAndSparesPeoplesFiles(t *testing.T) {
 	}
 	table.expect(true, peoples...)
 	table.expect(false, orphans...)
+}
+
+func TestVacuumSparesAShortFolderUnlessWritersChooseSuchNames(t *testing.T) {
+	const name = "v1/part-00000-0f8fad5b-d9cb-469f-a165-70867728950e-c000.snappy.parquet"
+	for _, tt := range []struct {
+		key, value string
+		stays      bool
+	}{
+		{"delta.randomizeFilePrefixes", "false", true},
+		{"delta.randomizeFilePrefixes", "true", false},
+		{"delta.columnMapping.mode", "none", true},
+		{"delta.columnMapping.mode", "name", false},
+	} {
+		t.Run(tt.key+"="+tt.value, func(t *testing.T) {
+			table := newTable(t, map[string]string{tt.key: tt.value})
+			table.put(name)
+			table.expireAll()
+			table.vacuum(t)
+			table.expect(tt.stays, name)
+		})
+	}
 }
 
 func TestVacuumTakesRemovedFilesWhateverTheirNames(t *testing.T) {
