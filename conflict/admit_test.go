@@ -260,7 +260,6 @@ func TestEngineRemovesFilesWithAColonAsDeltaRsSpellsThem(t *testing.T) {
 		"my file:1": "invalid file URI",
 	} {
 		txn := race{loser: []string{add("n"), remove(path)}}.transaction(t)
-		txn.ReadFiles = []ReadFile{{Path: path}}
 		if got := outcomeOf(Check(t.Context(), txn)); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}

@@ -32,25 +32,15 @@ func (t *candidate) checkDeclared() error {
 				batch.Version, batch.AppID, t.txn.ReadVersion)
 		}
 	}
-	var listed map[string]bool
-	for _, path := range t.txn.unconfirmedRemoves() {
-		if listed == nil {
-			listed = t.txn.readPaths()
-		}
-		if !listed[path] {
-			return &TransactionError{Action: "remove", Path: path, Reason: "writers spell this path in several ways, " +
-				"and the file stays in the table unless the remove spells it as the log does: take the file from " +
-				"SelectFiles, or list the log's path in ReadFiles"}
-		}
-	}
 	return nil
 }
 
 // caveats returns what an [Engine] leaves to its caller: see Result.Caveats.
 func (t *candidate) caveats() (list []string) {
-	if paths := t.txn.unconfirmedRemoves(); len(paths) > 0 {
-		list = append(list, fmt.Sprintf("the remove of %s has no effect unless ReadFiles spells the path as the log "+
-			"does: take the file from SelectFiles", paths[0]))
+	// The log has such paths in any table with a space in a partition value, and nothing shows that this one is wrong.
+	if path := t.txn.unconfirmedRemove(); path != "" {
+		list = append(list, fmt.Sprintf("the remove of %s has no effect unless the log spells the path in the same "+
+			"way: take the file from SelectFiles", path))
 	}
 	// This takes nothing from the proof. If it matters later, Resume reports an unknown outcome.
 	if len(t.txn.Actions) > 0 && len(t.ids) == 0 {
@@ -60,23 +50,14 @@ func (t *candidate) caveats() (list []string) {
 	return list
 }
 
-// unconfirmedRemoves returns the removed paths that the log may spell in another way.
-func (t *Transaction) unconfirmedRemoves() (paths []string) {
+// unconfirmedRemove returns the first removed path that the log may spell in another way, or "".
+func (t *Transaction) unconfirmedRemove() string {
 	for _, a := range t.Actions {
 		if r, ok := a.(*action.Remove); ok && t.doubtsPath(r.Path) {
-			paths = append(paths, r.Path)
+			return r.Path
 		}
 	}
-	return paths
-}
-
-// readPaths returns the paths in ReadFiles.
-func (t *Transaction) readPaths() map[string]bool {
-	paths := make(map[string]bool, len(t.ReadFiles))
-	for _, f := range t.ReadFiles {
-		paths[f.Path] = true
-	}
-	return paths
+	return ""
 }
 
 // checkEarlierBatches looks for a batch that the read version already has. A [Checker] does so after the winners,

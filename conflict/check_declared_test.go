@@ -111,14 +111,9 @@ func TestEngineNamesWhatItsProofLacks(t *testing.T) {
 	for remedy, tt := range map[string]struct {
 		race   race
 		supply func(*Transaction, *Engine)
-		caveat bool
 	}{
 		"empty map": {race: race{loser: []string{`{"txn":{"appId":"a","version":1}}`}},
 			supply: func(txn *Transaction, _ *Engine) { txn.Txns = map[string]*action.Txn{} }},
-		"SelectFiles": {race: race{loser: []string{remove("a%20b")}},
-			supply: func(txn *Transaction, _ *Engine) { txn.selected = map[string]string{"a%20b": ""} }},
-		"ReadFiles": {race: race{loser: []string{remove("a%20b")}}, caveat: true,
-			supply: func(txn *Transaction, _ *Engine) { txn.ReadFiles = []ReadFile{{Path: "a%20b"}} }},
 		"Engine.Features": {race: race{table: manifest, loser: []string{add("n")}},
 			supply: func(_ *Transaction, e *Engine) { e.Features = append(KnownFeatures(), manifestFeature) }},
 	} {
@@ -131,9 +126,24 @@ func TestEngineNamesWhatItsProofLacks(t *testing.T) {
 		}
 		tt.supply(txn, &e)
 		r = mustBeClear(t)(mustBeClear(t)(e.Check(t.Context(), txn)).Resume(t.Context()))
-		if (r.Caveats != nil) != tt.caveat {
+		if r.Caveats != nil {
 			t.Errorf("with %s: caveats %q", remedy, r.Caveats)
 		}
+	}
+}
+
+// A program without a snapshot passes on the log's paths, which have escapes if a partition value has a space.
+func TestEngineClearsTheRemoveOfAPathWithEscapes(t *testing.T) {
+	const path = "city=New%20York/f"
+	txn := race{loser: []string{remove(path)}, reads: where("id < 500")}.transaction(t)
+	txn.Describe("DELETE", "test")
+	r := mustBeClear(t)(Check(t.Context(), txn))
+	if len(r.Caveats) != 1 || !strings.Contains(r.Caveats[0], "SelectFiles") {
+		t.Errorf("caveats: %q", r.Caveats)
+	}
+	txn.selected = map[string]string{path: ""}
+	if r := mustBeClear(t)(Check(t.Context(), txn)); r.Caveats != nil {
+		t.Errorf("caveats after a selection: %q", r.Caveats)
 	}
 }
 

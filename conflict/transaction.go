@@ -352,7 +352,7 @@ type Result struct {
 	Err      error // the error that the check returned
 	Counts   Counts
 	// Caveats describe what an [Engine] leaves to the caller of a clear transaction: recognizing a commit without a
-	// txnId, and spelling the paths in ReadFiles as the log does.
+	// txnId, and spelling removed paths as the log does.
 	Caveats []string `json:",omitempty"`
 
 	progress *progress // nil unless the result can be resumed
