@@ -98,6 +98,9 @@ func (c *Collector) Append(
 	if ctx.Err() != nil {
 		return Committed{}, notAppended(ctx)
 	}
+	if c.Table == nil {
+		return Committed{}, errors.New("deltaskip: the Collector has no table: set its field Table")
+	}
 	if err := checkBatches(rows); err != nil {
 		return Committed{}, err
 	}

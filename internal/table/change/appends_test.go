@@ -1,7 +1,9 @@
 package change_test
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // Spark's skipChangeCommits skips each version that removes a file. Invariant 6.
@@ -126,6 +129,43 @@ func TestAppendsBesideUpsertsShareFiles(t *testing.T) {
 		if n != callers*rounds || err != nil || files > callers*rounds/4 {
 			t.Errorf("%d appends have made %d rows in %d files: %v", callers*rounds, n, files, err)
 		}
+	})
+}
+
+func TestAppendsDoNotWaitBehindAGroupThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantTable(t, ways["vectors"], 2)
+		release := make(chan struct{})
+		var hangs atomic.Bool
+		d.trouble.Store(new(func(c storetest.Call) storetest.Fault {
+			isWrite := c.Op == storetest.Put || c.Op == storetest.PutIfAbsent
+			if isWrite && hangs.Load() && strings.HasPrefix(c.Name, "part-") {
+				return storetest.Delay(release)
+			}
+			return nil
+		}))
+		hangs.Store(true)
+		together(t, 4, func(i int64) (err error) {
+			time.Sleep(time.Duration(i) * 4 * trip)
+			switch i {
+			case 0:
+				_, err = d.Upsert(t.Context(), batchOf(row{1, 1, 1}), "id")
+			case 1:
+				_, err = d.Append(t.Context(), batchOf(row{10, 0, 0}))
+			case 2:
+				hangs.Store(false)
+				defer close(release)
+				_, err = d.Append(t.Context(), batchOf(row{20, 0, 0}))
+			case 3:
+				ctx, cancel := context.WithTimeout(t.Context(), 4*trip)
+				defer cancel()
+				if _, err := d.Append(ctx, batchOf(row{30, 0, 0})); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("an append whose deadline passed in the queue: %v", err)
+				}
+			}
+			return err
+		})
+		wantRows(t, d.store, d.Table, row{0, 0, 0}, row{1, 1, 1}, row{10, 0, 0}, row{20, 0, 0})
 	})
 }
 
