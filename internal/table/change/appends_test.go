@@ -227,3 +227,10 @@ func TestUpsertsAndAppendsOfOneKeyTakeTurns(t *testing.T) {
 		})
 	}
 }
+
+func TestCollectorWithoutATableIsAnError(t *testing.T) {
+	_, err := new(deltaskip.Collector).Append(t.Context(), "", 0)
+	if err == nil || errors.Is(err, deltaskip.ErrOutcomeUnknown) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
