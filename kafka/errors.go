@@ -6,6 +6,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/deltaskip/deltaskip/conflict"
 )
 
 // These errors end [Sink.Run], or stop one table of a [Fleet], because they need a person's decision.
@@ -28,6 +30,7 @@ func fatalf(format string, args ...any) error { return fatal{fmt.Errorf(format, 
 
 func isFatal(err error) bool {
 	return errors.As(err, new(fatal)) ||
+		errors.Is(err, conflict.ErrSpark) ||
 		errors.Is(err, kerr.TopicAuthorizationFailed) ||
 		errors.Is(err, kerr.GroupAuthorizationFailed) ||
 		errors.Is(err, kerr.FencedInstanceID) ||

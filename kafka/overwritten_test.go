@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -53,4 +54,21 @@ func TestIdleSinkRepeatsAnOverwrittenBatch(t *testing.T) {
 	eventually(t, "it is written again", func() bool { return s.Messages("written") == 2 })
 	s.stop()
 	expect(t, rowsOf(t, r.table, "id"), ids(0, 1)...)
+}
+
+func TestSinkStopsBesideSpark(t *testing.T) {
+	r := newRig(t, 1)
+	r.Schema = columns("id bigint")
+	r.Table = overwritable{r.table}
+	r.send(ids(0, 1)...)
+	r.drain()
+	const text = `{"commitInfo":{"timestamp":%d,"operation":"WRITE","engineInfo":"Apache-Spark/4.1.0"}}` + "\n"
+	next := deltalog.CommitName(open(t, r.table).Head().Version + 1)
+	check(r.table.Put(t.Context(), next, fmt.Appendf(nil, text, time.Now().UnixMilli())))
+
+	r.send(ids(1, 2)...)
+	r.start().fails(conflict.ErrSpark, "deltaskip.trustSpark")
+	must(open(t, r.Table).SetProperties(t.Context(), map[string]string{"deltaskip.trustSpark": "true"}))
+	r.drain()
+	expect(t, rowsOf(t, r.table, "id"), ids(0, 2)...)
 }
