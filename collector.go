@@ -87,7 +87,7 @@ func notAppended(ctx context.Context) error {
 // A source that numbers its batches can send one again until it is acknowledged: the table gets it once. Afterwards the
 // error matches [ErrAlreadyCommitted]. This holds after every error, also after [ErrOutcomeUnknown],
 // and in all programs that write to the table. Numbers increase, and a source sends a batch only after the one before
-// it is acknowledged. If source is empty, the rows have no number.
+// it is acknowledged: otherwise it may get [ErrOvertaken]. If source is empty, the rows have no number.
 //
 // Canceling ctx doesn't withdraw the rows, and Append still waits for their outcome. At the deadline of ctx, the rows
 // stop waiting for others, and get a second or two to be committed. If that isn't enough, they are left out, or the

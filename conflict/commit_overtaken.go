@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A table keeps only the last batch of each application, so any lower number counts as committed. That is false for a
@@ -53,7 +54,7 @@ func (g *GroupCommitter) unlessOvertaken(
 }
 
 // hasBatch reports whether a batch counted as committed at a version, or a later commit has its very number. The search
-// includes the version upTo, and all that the committer knows.
+// includes the version upTo, and all that the committer knows. A batch that it can't rule out counts as committed.
 func (c *Committer) hasBatch(ctx context.Context, began *deltalog.Head, own *action.Txn, upTo int64) (bool, error) {
 	last, known := began.Txn(own.AppID)
 	if !known {
@@ -67,6 +68,9 @@ func (c *Committer) hasBatch(ctx context.Context, began *deltalog.Head, own *act
 		return true, nil
 	}
 	for commit, err := range c.commitsBack(ctx, max(upTo, c.Head().Version), began.Version+1) {
+		if errors.Is(err, logstore.ErrNotFound) { // a commit that is cleaned up is older than the call
+			return true, nil
+		}
 		if err != nil {
 			return false, err
 		}

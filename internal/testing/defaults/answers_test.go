@@ -117,3 +117,48 @@ func TestBeginWhereHasAcknowledgedFiles(t *testing.T) {
 		t.Errorf("got %d files, %v", len(files), err)
 	}
 }
+
+// The call begins when the rows join the collector, and not when their turn comes.
+func TestABatchThatIsOvertakenInACollector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{files: &storetest.Mem{}}
+		w.create()
+		table := must(deltaskip.Open(ctx, w.connect(), quiet))
+		defer table.Close()
+		collector := &deltaskip.Collector{Table: table}
+		send := func(number int64) error {
+			_, err := collector.Append(ctx, "source", number, rowOf(number))
+			return err
+		}
+		answers := map[int64]chan error{}
+		for _, number := range []int64{3, 2} {
+			answer := make(chan error, 1)
+			answers[number] = answer
+			go func() { answer <- send(number) }()
+			synctest.Wait()
+		}
+		resent := send(3)
+		if err := <-answers[3]; err != nil || !errors.Is(resent, deltaskip.ErrAlreadyCommitted) {
+			t.Errorf("batch 3: %v, and when it is resent: %v", err, resent)
+		}
+		if err := <-answers[2]; !errors.Is(err, deltaskip.ErrOvertaken) {
+			t.Errorf("batch 2: %v", err)
+		}
+	})
+}
+
+func TestAResentBatchWhoseCommitIsCleanedUp(t *testing.T) {
+	eachRoute(t, func(t *testing.T, w *world, route string) {
+		writer := routes[route](w.connect())
+		defer writer.close()
+		if err := writer.write(1, noWork, batch(1)); err != nil {
+			t.Fatal(err)
+		}
+		w.commitBatches(2, 3)
+		time.Sleep(day)
+		w.cleanUp()
+		if err := writer.write(2, noWork, batch(2)); !errors.Is(err, deltaskip.ErrAlreadyCommitted) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
