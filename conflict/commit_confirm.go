@@ -39,9 +39,9 @@ const (
 
 // A confirmation is one comparison of the log with what the committer knows.
 type confirmation struct {
-	number  int64   // counts from 1
-	history history // that the compared commits belong to
-	witness *deltalog.Head
+	number  int64          // counts from 1
+	history history        // that the compared commits belong to
+	newest  *deltalog.Head // the newest version that was known when it began
 	began   instant
 	done    chan struct{}
 
@@ -196,7 +196,7 @@ func (k *confirmer) start(polled bool) *confirmation {
 	if newest == nil || k.c.arbiter != nil {
 		return nil
 	}
-	r := &confirmation{number: 1, history: history, began: k.c.now(), done: make(chan struct{})}
+	r := &confirmation{number: 1, history: history, newest: newest, began: k.c.now(), done: make(chan struct{})}
 	if k.newest != nil {
 		r.number = k.newest.number + 1
 	}
@@ -206,15 +206,14 @@ func (k *confirmer) start(polled bool) *confirmation {
 		k.witness = newest
 		k.successor = nil
 	}
-	r.witness = k.witness
 	compared := []*deltalog.Head{k.witness}
 	// A backup that has been restored may still have the witness. That takes a while in which nothing was committed.
 	wasIdle := k.c.since(k.c.tail.lastEnd().at) >= confirmedFor
 	if wasIdle && !polled && newest.Version != k.witness.Version {
 		compared = append(compared, newest)
 	}
-	if !k.running.Go(func() { k.run(k.life, r, compared, newest) }) {
-		go k.run(k.c.opened, r, compared, newest) // a closed Committer can still commit
+	if !k.running.Go(func() { k.run(k.life, r, compared) }) {
+		go k.run(k.c.opened, r, compared) // a closed Committer can still commit
 	}
 	if w := k.c.watch; w != nil {
 		k.running.Go(func() { w.searchAhead(k.life, newest.Version+1) })
@@ -222,8 +221,8 @@ func (k *confirmer) start(polled bool) *confirmation {
 	return r
 }
 
-// run compares some versions with the log, and ends a confirmation. newest was known when it began.
-func (k *confirmer) run(ctx context.Context, r *confirmation, compared []*deltalog.Head, newest *deltalog.Head) {
+// run compares some versions with the log, and ends a confirmation.
+func (k *confirmer) run(ctx context.Context, r *confirmation, compared []*deltalog.Head) {
 	errs := make([]error, len(compared))
 	var comparing sync.WaitGroup
 	for i, known := range compared {
@@ -245,13 +244,13 @@ func (k *confirmer) run(ctx context.Context, r *confirmation, compared []*deltal
 	if i >= 0 {
 		r.changed = compared[i]
 	} else if r.err = errors.Join(errs...); r.err == nil {
-		k.pass(r, newest)
+		k.pass(r)
 	}
 }
 
 // pass records that the log still had the witness, so all commits that were known before belong to its table. The
 // caller holds mu.
-func (k *confirmer) pass(r *confirmation, newest *deltalog.Head) {
+func (k *confirmer) pass(r *confirmation) {
 	k.passed = r
 	k.unconfirmed = slices.DeleteFunc(k.unconfirmed, func(w ownWrite) bool {
 		return w.confirmed.history == r.history && w.after < r.number
@@ -261,7 +260,7 @@ func (k *confirmer) pass(r *confirmation, newest *deltalog.Head) {
 		k.successor = nil
 	}
 	if k.successor == nil {
-		k.successor = newest
+		k.successor = r.newest
 		k.successorAt = r.began
 	}
 }

@@ -192,10 +192,14 @@ func (g *commitGroup) filesHaveAged() bool {
 }
 
 // mayMissHazards reports whether an unread commit may be newer than a member's files. A search leaves such commits if
-// it fails or reaches its limit, if they are damaged or cleaned up, or if the store's clock is wrong.
+// it fails or reaches its limit, if they are damaged or cleaned up, or if the store's clock is wrong. A drop
+// leaves no commit at all.
 func (c *Committer) mayMissHazards(m *member) bool {
 	if m.beganFirst {
 		return false
+	}
+	if c.hazards.ForgottenSince(m.written) {
+		return true
 	}
 	version := m.candidate.next - 1
 	skippedAfter := m.written

@@ -211,7 +211,9 @@ func (w *overwriteWatch) compare(ctx context.Context) error {
 	}
 	basis := w.c.ledger.Basis()
 	var searching sync.WaitGroup
-	searching.Go(func() { _ = w.search(ctx, own[len(own)-1].version) }) // it only warns
+	if last := own[len(own)-1]; last.table == w.c.tail.history().table {
+		searching.Go(func() { _ = w.search(ctx, last.version) }) // after an error, the next search goes on
+	}
 	lost, err := w.overwritten(ctx, own)
 	searching.Wait()
 	if err != nil {

@@ -85,10 +85,12 @@ type sparkDetector struct {
 	c *Committer
 
 	searching *semaphore.Weighted // held while unread commits are examined
-	examined  int64               // the version up to which they have been; 0 before the first search
+	examined  int64               // the version up to which they have been
+	searched  *history            // that this version belongs to; nil before the first search
 
 	mu       sync.Mutex
 	seen     *WinnerInfo // the latest commit by Spark that was noticed
+	seenIn   string      // the id of its table
 	reported bool
 }
 
@@ -102,9 +104,11 @@ func (s *sparkDetector) see(c *deltalog.Commit) {
 		return
 	}
 	trusted := s.isTrusted()
+	table := s.table()
 	s.mu.Lock()
-	if s.seen == nil || info.Timestamp.After(s.seen.Timestamp) {
+	if s.seen == nil || s.seenIn != table || info.Timestamp.After(s.seen.Timestamp) {
 		s.seen = &info
+		s.seenIn = table
 	}
 	reports := !s.reported && !trusted
 	s.reported = s.reported || reports
@@ -112,6 +116,14 @@ func (s *sparkDetector) see(c *deltalog.Commit) {
 	if reports {
 		s.report(SparkSeen{info})
 	}
+}
+
+// table returns the id of the newest table that is known, or "". Another table may take its place.
+func (s *sparkDetector) table() string {
+	if head := s.c.Head(); head != nil {
+		return head.Metadata.ID
+	}
+	return ""
 }
 
 // isOver reports whether a commit by Spark is too old to count.
@@ -139,14 +151,17 @@ func (s *sparkDetector) search(ctx context.Context, version int64) error {
 		return err
 	}
 	defer s.searching.Release(1)
-	if s.isTrusted() {
+	if s.isTrusted() || s.sighting() != nil {
 		return nil
 	}
-	if s.sighting() == nil {
-		if err := s.examine(ctx, s.firstToExamine(version), version-1); err != nil {
-			return err
-		}
+	history := s.c.tail.history()
+	if s.searched != nil && *s.searched != history { // the same versions may have other commits
+		s.examined = 0
 	}
+	if err := s.examine(ctx, s.firstToExamine(version), version-1); err != nil {
+		return err
+	}
+	s.searched = &history
 	s.examined = max(s.examined, version)
 	return nil
 }
@@ -162,9 +177,9 @@ func (s *sparkDetector) searchAhead(ctx context.Context, version int64) {
 func (s *sparkDetector) firstToExamine(version int64) int64 {
 	refuses := s.c.o.Spark == RefuseSpark
 	switch {
-	case s.examined == 0 && refuses:
+	case s.searched == nil && refuses:
 		return version - lookBackToRefuse
-	case s.examined == 0:
+	case s.searched == nil:
 		return version - lookBack
 	case refuses:
 		return max(s.examined, version-skippedToRefuse)
@@ -181,11 +196,10 @@ func (s *sparkDetector) examine(ctx context.Context, first, last int64) error {
 		if err != nil {
 			return err
 		}
-		if c == nil {
-			continue
+		if c != nil {
+			s.see(c)
+			s.c.hazards.See(fileindex.ForHazards(c))
 		}
-		s.see(c)
-		s.c.hazards.See(fileindex.ForHazards(c))
 		if s.sighting() != nil {
 			break
 		}
@@ -193,11 +207,11 @@ func (s *sparkDetector) examine(ctx context.Context, first, last int64) error {
 	return nil
 }
 
-// read returns the commit of a version, or nil if it is large or damaged.
+// read returns the commit of a version, or nil if it is damaged or large. It examines a large one itself.
 func (s *sparkDetector) read(ctx context.Context, version int64) (*deltalog.Commit, error) {
 	data, entry, err := s.c.log.Guarded().Get(ctx, deltalog.CommitName(version), wholeCommit)
 	if errors.Is(err, logstore.ErrTooLarge) {
-		return nil, nil
+		return nil, s.seeLarge(ctx, version)
 	}
 	if err != nil {
 		return nil, err
@@ -209,14 +223,22 @@ func (s *sparkDetector) read(ctx context.Context, version int64) (*deltalog.Comm
 	return c, nil
 }
 
+// seeLarge examines a commit by its commitInfo alone, which Spark writes first.
+func (s *sparkDetector) seeLarge(ctx context.Context, version int64) error {
+	info, entry, err := logOps.LargeInfo(s.c.log, ctx, version)
+	s.see(&deltalog.Commit{Version: version, Entry: entry, Info: info})
+	return err
+}
+
 // sighting returns the latest commit by Spark that still counts, or nil. It includes those that only an index has read.
 func (s *sparkDetector) sighting() *WinnerInfo {
 	if c := s.c.hazards.BySpark(); c != nil {
 		s.see(&deltalog.Commit{Version: c.Version, Entry: c.Entry, Info: c.Info})
 	}
+	table := s.table()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.seen == nil || s.isOver(*s.seen) {
+	if s.seen == nil || s.seenIn != table || s.isOver(*s.seen) {
 		return nil
 	}
 	return s.seen
@@ -245,6 +267,9 @@ func (s *sparkDetector) refuse(ctx context.Context, t *candidate, version int64)
 	// Somebody may have set the property since the transaction's version. The write then loses, and is checked.
 	if err := s.c.Refresh(ctx); err == nil && s.isTrusted() {
 		return nil
+	}
+	if s.sighting() == nil && s.table() != t.txn.tableID() { // Spark has only written to the table before this one
+		return notCommitted(errReplaced)
 	}
 	return fmt.Errorf("conflict: not committed: %w, and Spark has written to this table (%s). %s",
 		ErrSpark, seen, sparkRemedy(*seen))

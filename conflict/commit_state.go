@@ -58,7 +58,7 @@ const (
 	notFound   // the log doesn't have the group's commit now
 	returned   // a version has refused the offer, or the last version of its window is another commit
 	inForce    // the group's commit is a part of the table
-	buried     // it lies in the log's past, where no reader looks
+	buried     // it lies where no reader looks: in the log's past, or behind a gap that a drop has left
 )
 
 // transitions has the next state for every event that can occur in a state.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
@@ -54,34 +55,47 @@ func (k *confirmer) restarted() {
 	k.running.Go(func() { k.c.deleteStrays(k.life, k.doubtAll()) })
 }
 
-// deleteStrays deletes the writes that are strays.
-func (c *Committer) deleteStrays(ctx context.Context, writes []ownWrite) {
+// deleteStrays deletes the writes that are strays. It reports whether it has found one.
+func (c *Committer) deleteStrays(ctx context.Context, writes []ownWrite) bool {
 	if len(writes) == 0 {
-		return
+		return false
 	}
+	var found atomic.Bool // the cleanup may outlast this call
 	cleanup.Run(ctx, func(ctx context.Context) {
 		for _, w := range writes {
-			c.deleteIfStray(ctx, w)
+			before := w.confirmed.newest
+			if err := viewOps.CheckWritable(c.log, ctx, before); !errors.Is(err, deltalog.ErrReplaced) {
+				continue // a drop deletes all commits from before the write
+			}
+			if c.isCutOff(ctx, w.version, before.Metadata.ID) {
+				found.Store(true)
+				c.deleteOwnCommit(ctx, w.version, w.txnID)
+			}
+			if c.isFree(ctx, w.version) { // the new table would take the checksum file for its own at that version
+				_ = c.log.Guarded().Delete(ctx, strings.TrimSuffix(deltalog.CommitName(w.version), "json")+"crc")
+			}
 		}
 	})
+	return found.Load()
 }
 
-// deleteIfStray needs two proofs: the log has lost the witness, and the commit follows a missing version. No reader can
-// then have taken it for a part of any table.
-func (c *Committer) deleteIfStray(ctx context.Context, w ownWrite) {
-	if err := viewOps.CheckWritable(c.log, ctx, w.confirmed.witness); !errors.Is(err, deltalog.ErrReplaced) {
-		return
-	}
+// isCutOff reports whether a version follows a gap in the log, and the versions before that gap are not those of its
+// table. A table that has only lost some commits can be repaired from a backup, and then needs the later ones.
+func (c *Committer) isCutOff(ctx context.Context, version int64, table string) bool {
 	_, err := c.log.Head(ctx)
-	if gap, ok := errors.AsType[*deltalog.GapError](err); ok && !gap.CleanedUp {
-		// A listing that races with new commits can show a false gap.
-		if missing := gap.Missing[0].First; missing < w.version && c.isFree(ctx, missing) {
-			c.deleteOwnCommit(ctx, w.version, w.txnID)
-		}
+	gap, ok := errors.AsType[*deltalog.GapError](err)
+	if !ok || gap.CleanedUp {
+		return false
 	}
-	if c.isFree(ctx, w.version) { // the new table would take the checksum file for its own at that version
-		_ = c.log.Guarded().Delete(ctx, strings.TrimSuffix(deltalog.CommitName(w.version), "json")+"crc")
+	missing := gap.Missing[0].First
+	if missing >= version || !c.isFree(ctx, missing) { // a listing that races with new commits can show a false gap
+		return false
 	}
+	if missing == 0 {
+		return true
+	}
+	last, err := c.log.HeadAt(ctx, missing-1)
+	return err == nil && last.Metadata.ID != table
 }
 
 // isFree reports whether the store certainly has no commit of a version.

@@ -33,6 +33,7 @@ func init() {
 	bridge.Register(bridge.Scans[Snapshot, colstats.Layout, BatchOptions, colstats.Batch]{Batches: (*Snapshot).batches})
 	bridge.Register(bridge.Logs[Log, logstore.Entry, tablestate.State, Options]{
 		CanVerifyBy: (*Log).canVerifyBy,
+		LargeInfo:   (*Log).largeInfo,
 		State:       (*Log).sharedState,
 		Options:     func(l *Log) Options { return l.o },
 		WithOptions: (*Log).withOptions,

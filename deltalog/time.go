@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -35,6 +36,16 @@ func (l *Log) infoAndEntry(ctx context.Context, c CommitFile) (*action.CommitInf
 	defer opened.close()
 	info, err := l.readInfo(c.Entry, opened.reader)
 	return info, opened.entry, err
+}
+
+// largeInfo is like infoAndEntry for a large commit that no listing has shown. A damaged one has no commitInfo.
+func (l *Log) largeInfo(ctx context.Context, version int64) (*action.CommitInfo, logstore.Entry, error) {
+	file := CommitFile{version, logstore.Entry{Name: CommitName(version), Size: smallCommit + 1}}
+	info, entry, err := l.infoAndEntry(caching.Bypass(ctx), file)
+	if unreadable(err) {
+		return nil, entry, nil
+	}
+	return info, entry, err
 }
 
 // readInfo is like info, for a commit that is already open.

@@ -112,6 +112,7 @@ type Scans[Snapshot, Layout, BatchOptions, Batch any] struct {
 // Logs has functions of package deltalog. State is that of package tablestate.
 type Logs[Log, Entry, State, Options any] struct {
 	CanVerifyBy func(l *Log, ctx context.Context, checksum Entry) (bool, error)
+	LargeInfo   func(l *Log, ctx context.Context, version int64) (*action.CommitInfo, Entry, error)
 	State       func(*Log) *State
 	Options     func(*Log) Options // with the defaults filled in
 	WithOptions func(*Log, Options) *Log

@@ -52,6 +52,8 @@ type Record struct {
 	pause   Moment
 	marks   []sweepMark // by version
 	bySpark *Commit     // the newest one
+
+	forgotten time.Time // when the log last turned out to have other commits than the known ones
 }
 
 // Begin is like [Record.Skip] for the version at which a program opens its table.
@@ -120,8 +122,8 @@ func (r *Record) See(c *Commit) {
 	}
 }
 
-// Forget makes all versions unseen, because the log may have other commits under their numbers. Known hazards
-// stay, because a transaction may already have passed their versions.
+// Forget makes all versions unseen, because the log may have other commits under their numbers. Vacuums and
+// pauses stay, because a transaction may already have passed their versions.
 func (r *Record) Forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -134,6 +136,16 @@ func (r *Record) forget() {
 	r.gaps = nil
 	r.vacuum.Version = 0
 	r.pause.Version = 0
+	r.bySpark = nil // it may belong to a table that is gone
+	r.forgotten = time.Now()
+}
+
+// ForgottenSince reports whether the record has forgotten its versions after some time. A drop of the table, or the
+// restore of a backup, may then have deleted files without a trace in the log.
+func (r *Record) ForgottenSince(t time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.forgotten.After(t)
 }
 
 // Since reports which signs of deleted files the log has had after a moment.

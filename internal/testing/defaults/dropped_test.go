@@ -1,10 +1,12 @@
 package defaults
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -16,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -129,6 +132,10 @@ func TestADropUnderABusyWriter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, route := drawWorld(t), drawRoute(t)
 		w.trip = 50 * time.Millisecond
+		// A checkpoint that is being uploaded during the drop becomes a part of the new log: see docs/operating.md.
+		properties := map[string]string{"delta.checkpointInterval": "1000"}
+		maps.Copy(properties, w.properties)
+		w.properties = properties
 		callers := rapid.IntRange(1, 3).Draw(t, "callers")
 		dropAt := time.Duration(rapid.IntRange(500, 1000).Draw(t, "milliseconds")) * time.Millisecond
 		rapid.SyncTest(t, func(t *rapid.T) {
@@ -140,9 +147,12 @@ func TestADropUnderABusyWriter(t *testing.T) {
 			for c := range callers {
 				acknowledged[c] = map[int64]time.Time{}
 				calling.Go(func() {
-					for id := int64(c); time.Now().Before(end); id += int64(callers) {
+					// A call that meets a gap lists the log again for some seconds, so each caller ends with a success.
+					var last time.Time
+					for id := int64(c); last.Before(end) && time.Since(end) < time.Minute; id += int64(callers) {
 						if writer.write(id, noWork) == nil {
-							acknowledged[c][id] = time.Now()
+							last = time.Now()
+							acknowledged[c][id] = last
 						} else {
 							time.Sleep(w.trip)
 						}
@@ -226,5 +236,109 @@ func TestTheCostOfAConfirmation(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A restored backup has the table's definition, but not the files that a call has written before the restore.
+func TestARestoreDeletesTheFilesOfACall(t *testing.T) {
+	for _, route := range []string{"Append", "AppendStream", "Overwrite", "Upsert", "Transact"} {
+		t.Run(route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{files: &storetest.Mem{}, trip: 50 * time.Millisecond}
+				w.create()
+				backup := w.contents()
+				w.append(1, 2)
+				store := &interrupted{Store: w.connect()}
+				writer := routes[route](store)
+				defer writer.close()
+				store.afterUpload = sync.OnceFunc(func() {
+					w.undergo("restore a backup", nil, backup)
+					time.Sleep(2 * w.window())
+				})
+				err := writer.write(3, noWork)
+				reader := must(deltaskip.Open(ctx, w.files, quiet))
+				defer reader.Close()
+				n, unreadable := reader.Count(ctx, deltaskip.Where("id = 3"))
+				if unreadable != nil || (n == 1) != (err == nil) {
+					t.Errorf("the write returned %v, and a reader counts %d rows: %v", err, n, unreadable)
+				}
+			})
+		})
+	}
+}
+
+// A log that has lost one commit can be repaired from a backup, but only if the later commits stay.
+func TestAHoleInTheLogIsNoDrop(t *testing.T) {
+	// The hole is the newest version when the writer begins.
+	for _, c := range []struct{ hole, writes int }{{0, 2}, {2, 1}, {2, 3}} {
+		t.Run(fmt.Sprintf("hole=%d/writes=%d", c.hole, c.writes), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{files: &storetest.Mem{}}
+				w.create(idsFrom(100, c.hole)...)
+				writer := routes["NewCommitter"](w.connect())
+				for _, id := range idsFrom(1, c.writes) {
+					if err := writer.write(id, noWork); err != nil {
+						t.Fatal(err)
+					}
+				}
+				name := deltalog.CommitName(int64(c.hole))
+				lost := w.contents()[name]
+				_ = w.files.Delete(ctx, name)
+				if err := writer.write(9, noWork); err == nil {
+					t.Error("a write after the hole has succeeded")
+				}
+				writer.close()
+				_ = w.files.Put(ctx, name, lost)
+				if has, err := w.has(int64(c.writes)); !has {
+					t.Errorf("the last acknowledged commit is lost: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// A write that is still in flight when its committer notices the drop is deleted, so it must not be acknowledged.
+func TestADeletedStrayIsNotAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{files: &storetest.Mem{}}
+		w.create(1, 2)
+		store := &interrupted{Store: w.connect()}
+		c := must(conflict.NewCommitter(ctx, deltalog.Open(store, deltalog.Options{}), conflict.CommitOptions{}))
+		defer c.Close()
+		store.beforeCommit = sync.OnceFunc(func() {
+			w.drop(0)
+			w.create()
+			_ = c.Refresh(ctx)
+		})
+		err := committing(c.Begin, c.Commit, c.Close).write(3, noWork)
+		has, unreadable := w.has(3)
+		if !errors.Is(err, conflict.ErrCleanedUp) || has || unreadable != nil {
+			t.Errorf("the write returned %v; found: %t, %v", err, has, unreadable)
+		}
+	})
+}
+
+// interrupted is a store that calls functions around its writes. Either may be nil.
+type interrupted struct {
+	logstore.Store
+	afterUpload, beforeCommit func()
+}
+
+func (s *interrupted) Put(ctx context.Context, name string, data []byte) error {
+	defer s.uploaded(name)
+	return s.Store.Put(ctx, name, data)
+}
+
+func (s *interrupted) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	if s.beforeCommit != nil && strings.HasSuffix(name, ".json") {
+		s.beforeCommit()
+	}
+	defer s.uploaded(name)
+	return s.Store.PutIfAbsent(ctx, name, data)
+}
+
+func (s *interrupted) uploaded(name string) {
+	if s.afterUpload != nil && strings.HasSuffix(name, ".parquet") {
+		s.afterUpload()
 	}
 }

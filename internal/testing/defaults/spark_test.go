@@ -15,6 +15,7 @@ import (
 )
 
 const (
+	spark      = "Apache-Spark/4.1.0 Delta-Lake/4.4.0"
 	trustSpark = "deltaskip.trustSpark"
 	day        = 24 * time.Hour
 )
@@ -35,7 +36,6 @@ func (w *world) commitAs(engine string) {
 // A write fails exactly if Spark has committed lately, may overwrite commits in the store, and isn't trusted. Reads
 // always work, and so does the change that trusts Spark.
 func TestAWriteBesideSpark(t *testing.T) {
-	const spark = "Apache-Spark/4.1.0 Delta-Lake/4.4.0"
 	engines := rapid.SampledFrom([]string{spark, spark, "Databricks-Runtime/17.3", "delta-rs:py-1.8.0", "Trino"})
 	rapid.Check(t, func(t *rapid.T) {
 		w, route := drawWorld(t), drawRoute(t)
@@ -99,4 +99,63 @@ func (w *world) readAndTrust(t *rapid.T) {
 	if _, err := table.SetProperties(ctx, map[string]string{trustSpark: "true"}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// Only the table that the folder has now decides, whatever the writer has seen in the one before it.
+func TestSparkAndARecreatedTable(t *testing.T) {
+	for _, inNewTable := range []bool{false, true} {
+		t.Run(fmt.Sprint("Spark in the new table=", inNewTable), func(t *testing.T) {
+			eachRoute(t, func(t *testing.T, w *world, route string) {
+				w.overwritten = true
+				w.append(idsFrom(100, 6)...)
+				if !inNewTable {
+					w.commitAs(spark)
+				}
+				writer := routes[route](w.connect())
+				defer writer.close()
+				if err := writer.write(1, noWork); errors.Is(err, conflict.ErrSpark) == inNewTable {
+					t.Fatalf("in the old table: %v", err)
+				}
+				time.Sleep(w.window())
+				w.drop(0)
+				w.create()
+				if inNewTable {
+					w.commitAs(spark)
+				}
+				w.append(200)
+				time.Sleep(w.window())
+				err := writer.write(2, noWork)
+				if errors.Is(err, conflict.ErrCleanedUp) {
+					err = writer.write(2, noWork)
+				}
+				if inNewTable && !errors.Is(err, conflict.ErrSpark) || !inNewTable && err != nil {
+					t.Errorf("in the new table: %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestALargeCommitBySparkCounts(t *testing.T) {
+	eachRoute(t, func(t *testing.T, w *world, route string) {
+		w.overwritten = true
+		w.commitAs(spark)
+		name := deltalog.CommitName(w.version())
+		text := w.contents()[name]
+		for i := range 3 {
+			const add = `{"add":{"path":"%d","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true,` +
+				`"stats":"{\"numRecords\":1,\"minValues\":{\"id\":99},\"maxValues\":{\"id\":99},` +
+				`\"nullCount\":{\"id\":0}}","tags":{"padding":%q}}}` + "\n"
+			text = fmt.Appendf(text, add, i, strings.Repeat("x", 1<<19))
+		}
+		if err := w.files.Put(ctx, name, text); err != nil {
+			t.Fatal(err)
+		}
+		w.append(idsFrom(100, 20)...)
+		writer := routes[route](w.connect())
+		defer writer.close()
+		if err := writer.write(1, noWork); !errors.Is(err, conflict.ErrSpark) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
