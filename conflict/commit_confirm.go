@@ -31,9 +31,9 @@ const (
 	// sharedTrips is for how many of its own round trips a confirmation also serves the transactions that begin later.
 	// One version takes about that many, so a busy committer doesn't read more often than it writes.
 	sharedTrips = 4
-	// witnessAge is the least age of a new witness. A drop lists the files first, and spares the commits that are written
-	// while it deletes, so the witness has to be older than the drop. At twice this age it is replaced, which is before a
-	// clean-up may delete it.
+	// witnessAge is the least age of a new witness. A drop lists the files first, and spares the commits that are
+	// written while it deletes, so the witness has to be older than the drop. At twice this age it is replaced, which
+	// is before a clean-up may delete it.
 	witnessAge = logtail.SparedAge / 3
 )
 

@@ -446,7 +446,8 @@ func race64(
 			for i := range each {
 				txn := *base
 				path := fmt.Sprintf("%d-%d", g, i)
-				txn.Actions = []action.Action{&action.Add{Path: path, Size: 1, DataChange: true, Stats: `{"numRecords":1}`}}
+				file := &action.Add{Path: path, Size: 1, DataChange: true, Stats: `{"numRecords":1}`}
+				txn.Actions = []action.Action{file}
 				got, err := commit(ctx, &txn)
 				switch {
 				case err == nil:

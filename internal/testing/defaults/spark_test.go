@@ -71,7 +71,8 @@ func TestAWriteBesideSpark(t *testing.T) {
 				}
 				return
 			}
-			if !errors.Is(err, conflict.ErrSpark) || !strings.Contains(err.Error(), trustSpark) || w.version() != version {
+			namesRemedy := errors.Is(err, conflict.ErrSpark) && strings.Contains(err.Error(), trustSpark)
+			if !namesRemedy || w.version() != version {
 				t.Fatalf("got %v, and version %d after %d", err, w.version(), version)
 			}
 			if rapid.Bool().Draw(t, "Spark stays away") {
