@@ -49,7 +49,7 @@ func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options)
 	if t, err = Open(ctx, store, o); err != nil {
 		return nil, err
 	}
-	err = withBatch[T](ctx, t, nil, func(none arrow.RecordBatch) error {
+	err = withBatch[T](ctx, t, nil, nil, func(none arrow.RecordBatch) error {
 		return definition.Check(t.Head().Metadata, none.Schema(), d)
 	})
 	if e, ok := errors.AsType[*RowError](err); ok {
@@ -150,7 +150,7 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 		return committed, asRowError(err)
 	}
 	var committed Committed
-	err := withBatch(ctx, t, rows, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, rows, o.Actions, func(batch arrow.RecordBatch) (err error) {
 		committed, err = t.AppendWith(ctx, o, batch)
 		return err
 	})
@@ -167,7 +167,7 @@ func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) 
 // values.
 func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows []T) (ChangeResult, error) {
 	var result ChangeResult
-	err := withBatch(ctx, t, rows, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, rows, o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
 		result, err = t.UpsertWith(ctx, o, batch)
 		return err
 	})
@@ -190,9 +190,14 @@ func Set[T any](values T) func(arrow.RecordBatch) (arrow.RecordBatch, error) {
 }
 
 // withBatch converts structs to the columns of a table, and calls use with them. The names and types of the batch come
-// from the version that is known, so a refusal of the batch may be about an old version, too.
-func withBatch[T any](ctx context.Context, t *Table, rows []T, use func(arrow.RecordBatch) error) error {
-	return t.live.Do(ctx, func(c *live.Call) error {
+// from the version that is known, so a refusal of the batch may be about an old version, too. actions are those that
+// use commits.
+func withBatch[T any](
+	ctx context.Context, t *Table, rows []T, actions []Action, use func(arrow.RecordBatch) error,
+) error {
+	numbers := t.live.Batches() // a higher number may commit during the conversion
+	err := t.live.Do(ctx, func(c *live.Call) error {
+		c.ExpectNoCommit() // use has a call of its own
 		known := t.state.Known()
 		c.BeginAt(known.Number, known.Metadata)
 		s, err := t.schemaOf(known)
@@ -210,6 +215,7 @@ func withBatch[T any](ctx context.Context, t *Table, rows []T, use func(arrow.Re
 		}
 		return err
 	})
+	return numbers.UnlessOvertaken(ctx, actions, err)
 }
 
 // asRowError gives a refused value the error type that all calls for writing have.

@@ -71,6 +71,28 @@ func TestAnOvertakenBatchIsNotCalledCommitted(t *testing.T) {
 	})
 }
 
+// The table knows the later batch before the overtaken call has read a version.
+func TestABatchThatItsOwnWriterOvertakes(t *testing.T) {
+	eachRoute(t, func(t *testing.T, w *world, route string) {
+		writer := routes[route](w.connect())
+		defer writer.close()
+		work := sync.OnceFunc(func() {
+			var other sync.WaitGroup
+			other.Go(func() {
+				if err := writer.write(3, noWork, batch(3)); err != nil {
+					t.Error(err)
+				}
+			})
+			other.Wait()
+		})
+		err := writer.write(2, work, batch(2))
+		overtaken := callsWork(route)
+		if errors.Is(err, deltaskip.ErrOvertaken) != overtaken || !overtaken && err != nil {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestAResentBatchIsCalledCommitted(t *testing.T) {
 	eachRoute(t, func(t *testing.T, w *world, route string) {
 		writer := routes[route](w.connect())

@@ -2,6 +2,7 @@ package defaults
 
 import (
 	"context"
+	"database/sql/driver"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -145,6 +146,11 @@ var routes = map[string]func(logstore.Store) writer{
 		_, err := t.UpsertWith(ctx, o, rowOf(id))
 		return err
 	}),
+	"UpsertRows": onTable(func(t *deltaskip.Table, id int64, work func(), actions []action.Action) error {
+		o := deltaskip.UpsertOptions{Keys: []string{"id"}, Options: deltaskip.ChangeOptions{Actions: actions}}
+		_, err := deltaskip.UpsertRowsWith(ctx, t, o, []struct{ ID slowID }{{slowID{id, work}}})
+		return err
+	}),
 	"Transact": onTable(func(t *deltaskip.Table, id int64, work func(), actions []action.Action) error {
 		_, err := t.TransactWith(ctx, deltaskip.ChangeOptions{Actions: actions}, func(tx *deltaskip.Tx) error {
 			work()
@@ -179,6 +185,19 @@ var routes = map[string]func(logstore.Store) writer{
 		return committing(g.Index().Begin, g.Commit, g.Close)
 	},
 	"Joiner": joining,
+}
+
+// A slowID works while it is converted.
+type slowID struct {
+	id   int64
+	work func() // may be nil
+}
+
+func (s slowID) Value() (driver.Value, error) {
+	if s.work != nil {
+		s.work()
+	}
+	return s.id, nil
 }
 
 // callsWork reports whether a route runs code of the program within its call.
