@@ -59,13 +59,13 @@ func (e SparkSeen) String() string {
 
 // sparkRemedy says how to go on beside the writer of a commit.
 func sparkRemedy(seen WinnerInfo) string {
-	const trust = "Set the table property " + property.TrustSpark + " = true if "
+	const trust = "Set the table property " + property.TrustSpark + "=true (deltaskip alter --set) if "
 	if hazards.IsDatabricks(seen.Engine) {
 		return "Let Unity Catalog manage the table's commits (see docs/stores.md). " +
 			trust + "Databricks never writes at the same time as other programs"
 	}
-	return trust + "every Spark has a log store with conditional writes (see docs/stores.md), " +
-		"or never writes at the same time as other programs"
+	return trust + "Spark never writes at the same time as other programs, " +
+		"or if the table is on S3 and every Spark has a log store with conditional writes (see docs/stores.md)"
 }
 
 const (
