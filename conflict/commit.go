@@ -208,9 +208,8 @@ type Committed struct {
 //
 // If the error is an [*OutcomeUnknownError], the transaction may or may not be in the log. After any other error,
 // nothing was written and nothing will be. These errors are a [*Conflict], which is final for this transaction; a
-// [*TransactionError]; one that matches [ErrCleanedUp], [ErrOvertaken] or [ErrSpark];
-// a [*RetriesExhaustedError]; and one that wraps ctx.Err() or
-// comes from the store.
+// [*TransactionError]; one that matches [ErrCleanedUp], [ErrOvertaken] or [ErrSpark]; a [*RetriesExhaustedError]; and
+// one that wraps ctx.Err() or comes from the store.
 //
 // Commit makes sure that the transaction's files exist if a vacuum may have deleted them: after a pause, after a VACUUM
 // in the log, for a restore, and if they are half an hour old, or half as old as the table's retention. That takes a

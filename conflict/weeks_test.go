@@ -224,6 +224,7 @@ func TestAReplacedTableIsNoticed(t *testing.T) {
 					last = got.Version
 				}
 				txn = ways[way](t, c, txn, last)
+				synctest.Wait() // a confirmation that sees half of the drop deletes the last commit itself
 				for v := range last + 1 {
 					if err := s.Delete(t.Context(), deltalog.CommitName(v)); err != nil {
 						t.Fatal(err)
