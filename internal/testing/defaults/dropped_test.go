@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
@@ -233,6 +234,45 @@ func TestTheCostOfAConfirmation(t *testing.T) {
 				got := fmt.Sprintf("%d reads in %d round trips", after-before, time.Since(began)/trip)
 				if want := fmt.Sprintf("%d reads in %d round trips", writes, 2*writes); got != want {
 					t.Errorf("got %s, want %s", got, want)
+				}
+			})
+		})
+	}
+}
+
+// tagging returns the ETag of a new file, as cloud stores do.
+type tagging struct{ *storetest.Mem }
+
+func (s tagging) CreateEntry(ctx context.Context, name string, data []byte) (logstore.Entry, error) {
+	if err := s.PutIfAbsent(ctx, name, data); err != nil {
+		return logstore.Entry{}, err
+	}
+	_, entry, err := s.Get(ctx, name, int64(len(data)))
+	return entry, err
+}
+
+// The read stays small if the writer's own commits are large.
+func TestAConfirmationDownloadsNoLargeCommit(t *testing.T) {
+	for _, route := range []string{"Table.Commit", "NewCommitter", "NewGroupCommitter"} {
+		t.Run(route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const writes, adds, pause = 10, 300, 5 * time.Second // the witness changes on the way
+				w := &world{files: &storetest.Mem{}}
+				w.create()
+				files := bucket.Over(tagging{w.files})
+				writer := routes[route](files.Connect(bucket.Line{Trip: 50 * time.Millisecond}))
+				defer writer.close()
+				for id := range int64(writes) {
+					var actions []action.Action
+					for range adds {
+						actions = append(actions, fileOf(id))
+					}
+					if err := writer.write(id, func() { time.Sleep(pause) }, actions...); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if written, read := files.Transferred(); read >= written/writes {
+					t.Errorf("read %d bytes, and a commit has %d", read, written/writes)
 				}
 			})
 		})
