@@ -382,3 +382,30 @@ func (s *interrupted) uploaded(name string) {
 		s.afterUpload()
 	}
 }
+
+// A stray commit in a folder without a new table would keep everybody from creating one. Its checksum file goes, too.
+func TestAStrayInAnEmptyFolderIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{files: &storetest.Mem{}, trip: 50 * time.Millisecond}
+		w.create(1, 2)
+		writer := routes["NewCommitter"](w.connect())
+		defer writer.close()
+		dropWithinWindow := func() {
+			time.Sleep(4 * w.trip)
+			w.drop(0)
+		}
+		if err := writer.write(3, dropWithinWindow); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.files.Put(ctx, "_delta_log/00000000000000000003.crc", []byte("{}")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(w.window())
+		if err := writer.write(4, func() {}); !errors.Is(err, conflict.ErrCleanedUp) {
+			t.Errorf("got %v, want ErrCleanedUp", err)
+		}
+		if left := slices.Sorted(maps.Keys(w.contents())); len(left) > 0 {
+			t.Errorf("the folder still has %v", left)
+		}
+	})
+}
