@@ -304,7 +304,7 @@ func (r *run) transaction(ctx context.Context, a *actor, number int64, cache *co
 	}
 	commit := func() (conflict.Committed, error) {
 		a.epoch.Store(0)
-		defer func() { a.cached = true }()
+		defer a.cached.Store(true)
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		a.cancel = cancel
@@ -357,7 +357,7 @@ func (r *run) committer(
 		o.Cache = a.cache
 		o.Retries = pick(d, -1, 0, 50)
 	}
-	a.cached = false
+	a.cached.Store(false)
 	if r.Turns {
 		o.Budget = time.Hour // the waits of all actors add up on one clock
 		o.Observer = r.stage.turns

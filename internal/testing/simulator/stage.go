@@ -42,7 +42,7 @@ type actor struct {
 	yield  func(struct{}) bool
 	cancel context.CancelFunc // cancels the transaction that is being committed
 	epoch  atomic.Int64       // number of listings of the log since Commit was called
-	cached bool               // this isn't the first call of Commit for this transaction
+	cached atomic.Bool        // this isn't the first call of Commit for this transaction
 	down   int                // number of listings that will still fail
 	seed   uint64
 
@@ -136,7 +136,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		// The checker's goroutines read commits and data files in any order. So whether a call fails may only depend on
 		// its name and on the progress of the transaction. After the first listing, and when a transaction is committed
 		// again, a commit may already be in the winners' cache.
-		case inLog && (a.cached || a.epoch.Load() > 1):
+		case inLog && (a.cached.Load() || a.epoch.Load() > 1):
 		default:
 			return onlyInCalls(a.fileFault(c))
 		}
