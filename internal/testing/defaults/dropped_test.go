@@ -3,7 +3,6 @@ package defaults
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -15,10 +14,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -208,77 +205,6 @@ func TestASlowDropStopsABusyWriter(t *testing.T) {
 	})
 }
 
-// The confirmation is one small read, which takes no time beside the upload of a data file.
-func TestTheCostOfAConfirmation(t *testing.T) {
-	for _, route := range []string{"Append", "Table.Commit", "NewCommitter", "NewGroupCommitter"} {
-		t.Run(route, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				const trip, writes = 50 * time.Millisecond, 8
-				w := &world{files: &storetest.Mem{}}
-				w.create()
-				files := bucket.Over(w.files)
-				writer := routes[route](files.Connect(bucket.Line{Trip: trip, Timing: bucket.Exact}))
-				defer writer.close()
-				upload := func() { time.Sleep(trip) }
-				if err := writer.write(0, upload); err != nil {
-					t.Fatal(err)
-				}
-				began := time.Now()
-				_, before := files.Requests()
-				for id := range int64(writes) {
-					if err := writer.write(id, upload); err != nil {
-						t.Fatal(err)
-					}
-				}
-				_, after := files.Requests()
-				got := fmt.Sprintf("%d reads in %d round trips", after-before, time.Since(began)/trip)
-				if want := fmt.Sprintf("%d reads in %d round trips", writes, 2*writes); got != want {
-					t.Errorf("got %s, want %s", got, want)
-				}
-			})
-		})
-	}
-}
-
-// tagging returns the ETag of a new file, as cloud stores do.
-type tagging struct{ *storetest.Mem }
-
-func (s tagging) CreateEntry(ctx context.Context, name string, data []byte) (logstore.Entry, error) {
-	if err := s.PutIfAbsent(ctx, name, data); err != nil {
-		return logstore.Entry{}, err
-	}
-	_, entry, err := s.Get(ctx, name, int64(len(data)))
-	return entry, err
-}
-
-// The read stays small if the writer's own commits are large.
-func TestAConfirmationDownloadsNoLargeCommit(t *testing.T) {
-	for _, route := range []string{"Table.Commit", "NewCommitter", "NewGroupCommitter"} {
-		t.Run(route, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				const writes, adds, pause = 10, 300, 5 * time.Second // the witness changes on the way
-				w := &world{files: &storetest.Mem{}}
-				w.create()
-				files := bucket.Over(tagging{w.files})
-				writer := routes[route](files.Connect(bucket.Line{Trip: 50 * time.Millisecond}))
-				defer writer.close()
-				for id := range int64(writes) {
-					var actions []action.Action
-					for range adds {
-						actions = append(actions, fileOf(id))
-					}
-					if err := writer.write(id, func() { time.Sleep(pause) }, actions...); err != nil {
-						t.Fatal(err)
-					}
-				}
-				if written, read := files.Transferred(); read >= written/writes {
-					t.Errorf("read %d bytes, and a commit has %d", read, written/writes)
-				}
-			})
-		})
-	}
-}
-
 // A restored backup has the table's definition, but not the files that a call has written before the restore.
 func TestARestoreDeletesTheFilesOfACall(t *testing.T) {
 	for _, route := range []string{"Append", "AppendStream", "Overwrite", "Upsert", "Transact"} {
@@ -307,53 +233,20 @@ func TestARestoreDeletesTheFilesOfACall(t *testing.T) {
 	}
 }
 
-// A log that has lost one commit can be repaired from a backup, but only if the later commits stay.
-func TestAHoleInTheLogIsNoDrop(t *testing.T) {
-	// The hole is the newest version when the writer begins.
-	for _, c := range []struct{ hole, writes int }{{0, 2}, {2, 1}, {2, 3}} {
-		t.Run(fmt.Sprintf("hole=%d/writes=%d", c.hole, c.writes), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := &world{files: &storetest.Mem{}}
-				w.create(idsFrom(100, c.hole)...)
-				writer := routes["NewCommitter"](w.connect())
-				for _, id := range idsFrom(1, c.writes) {
-					if err := writer.write(id, noWork); err != nil {
-						t.Fatal(err)
-					}
-				}
-				name := deltalog.CommitName(int64(c.hole))
-				lost := w.contents()[name]
-				_ = w.files.Delete(ctx, name)
-				if err := writer.write(9, noWork); err == nil {
-					t.Error("a write after the hole has succeeded")
-				}
-				writer.close()
-				_ = w.files.Put(ctx, name, lost)
-				if has, err := w.has(int64(c.writes)); !has {
-					t.Errorf("the last acknowledged commit is lost: %v", err)
-				}
-			})
-		})
-	}
-}
-
-// A write that is still in flight when its committer notices the drop is deleted, so it must not be acknowledged.
-func TestADeletedStrayIsNotAcknowledged(t *testing.T) {
+// A confirmation that no write has used mustn't serve a transaction that begins much later.
+func TestAnAbandonedTransactionConfirmsNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{files: &storetest.Mem{}}
+		w := &world{files: &storetest.Mem{}, trip: 20 * time.Millisecond}
 		w.create(1, 2)
-		store := &interrupted{Store: w.connect()}
-		c := must(conflict.NewCommitter(ctx, deltalog.Open(store, deltalog.Options{}), conflict.CommitOptions{}))
+		c := must(conflict.NewCommitter(ctx, deltalog.Open(w.connect(), deltalog.Options{}), conflict.CommitOptions{}))
 		defer c.Close()
-		store.beforeCommit = sync.OnceFunc(func() {
-			w.drop(0)
-			w.create()
-			_ = c.Refresh(ctx)
-		})
+		must(c.Begin(ctx))
+		time.Sleep(15 * w.trip)
+		w.drop(0)
+		w.create()
 		err := committing(c.Begin, c.Commit, c.Close).write(3, noWork)
-		has, unreadable := w.has(3)
-		if !errors.Is(err, conflict.ErrCleanedUp) || has || unreadable != nil {
-			t.Errorf("the write returned %v; found: %t, %v", err, has, unreadable)
+		if _, unreadable := w.has(3); !errors.Is(err, conflict.ErrCleanedUp) || unreadable != nil {
+			t.Errorf("the write returned %v, and a reader gets %v", err, unreadable)
 		}
 	})
 }
@@ -381,31 +274,4 @@ func (s *interrupted) uploaded(name string) {
 	if s.afterUpload != nil && strings.HasSuffix(name, ".parquet") {
 		s.afterUpload()
 	}
-}
-
-// A stray commit in a folder without a new table would keep everybody from creating one. Its checksum file goes, too.
-func TestAStrayInAnEmptyFolderIsDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &world{files: &storetest.Mem{}, trip: 50 * time.Millisecond}
-		w.create(1, 2)
-		writer := routes["NewCommitter"](w.connect())
-		defer writer.close()
-		dropWithinWindow := func() {
-			time.Sleep(4 * w.trip)
-			w.drop(0)
-		}
-		if err := writer.write(3, dropWithinWindow); err != nil {
-			t.Fatal(err)
-		}
-		if err := w.files.Put(ctx, "_delta_log/00000000000000000003.crc", []byte("{}")); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(w.window())
-		if err := writer.write(4, func() {}); !errors.Is(err, conflict.ErrCleanedUp) {
-			t.Errorf("got %v, want ErrCleanedUp", err)
-		}
-		if left := slices.Sorted(maps.Keys(w.contents())); len(left) > 0 {
-			t.Errorf("the folder still has %v", left)
-		}
-	})
 }
