@@ -24,6 +24,7 @@
 //	run.go      attempt           one attempt: begin, search, write, commit
 //	            merge.find        the old rows with the keys (merge_find.go, package internal/engine/keys)
 //	            merge.checkLoss   they must lose no value that the batch says nothing about (merge_missing.go)
+//	            merge.refuse      a group goes on without the calls that would lose one (merge_refuse.go)
 //	            merge.settle      the new rows that are left (merge_play.go)
 //	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
 //	edit.go     editFile          a file is marked, rewritten or removed

@@ -53,9 +53,13 @@ type merge struct {
 	guarded   []string          // columns in which a replaced row may have a value that would be erased
 	growth    []action.Action   // that add columns to the table
 
-	mu      sync.Mutex              // guards found, and owned during the search
-	found   map[action.Key][]oldRow // by file, over all attempts
-	outcome *outcome                // of the current attempt
+	outcome *outcome // of the current attempt
+
+	mu    sync.Mutex              // guards the rest, and owned, during the search
+	found map[action.Key][]oldRow // by file, over all attempts
+	// These are nil unless the merge has several requests (merge_refuse.go).
+	refusals   map[*member]error // the members that would erase a value
+	wouldErase map[int32]error   // by step: the loss if no earlier step replaced the stored row
 }
 
 // A step is one row of a request: it deletes the rows with its key, inserts a row, or both.
@@ -90,6 +94,10 @@ func (m *merge) prepare(requests []*request) error {
 	first := requests[0]
 	m.mem = zeroed.Allocator(first.o.Files.Allocator)
 	m.found = map[action.Key][]oldRow{}
+	if len(requests) > 1 {
+		m.refusals = map[*member]error{}
+		m.wouldErase = map[int32]error{}
+	}
 	if err := m.findKeyColumns(first); err != nil {
 		return err
 	}
@@ -438,6 +446,9 @@ func (m *merge) answers(n int, result Result, err error) []answer {
 	answers := slices.Repeat([]answer{{Result: result, err: err}}, n)
 	if m == nil {
 		return answers
+	}
+	if err == errLosses {
+		return m.answersAfterLosses(result)
 	}
 	var admitted []*answer
 	for i, one := range m.members {

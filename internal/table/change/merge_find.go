@@ -61,11 +61,14 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.found[f.Key()] = old
+	if len(m.refusals) > 0 { // the merge will fail, so rewriting the file would be wasted
+		return Marks{}, nil
+	}
 	return Marks{Rows: deletionvector.Of(deleted...), fileRows: fileRows}, nil
 }
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
-// new rows inherit. It fails if a row would lose a value.
+// new rows inherit. It checks that no row loses a value.
 func (m *merge) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, old []oldRow,
 ) error {
@@ -105,7 +108,7 @@ func (m *merge) readOldRows(
 			r.deletedBy = m.deleterOf(r.Key, at)
 			r.values = place{values, i}
 			if r.deletedBy != noStep && !v.appendOnly() { // such a table refuses to replace the row in any case
-				if err := m.checkLoss(&m.steps[r.deletedBy], func(int) place { return at }); err != nil {
+				if err := m.checkOldRow(r, at); err != nil {
 					return err
 				}
 			}

@@ -21,9 +21,9 @@ import (
 // rolling deployment. So an upsert fails if a row that it replaces would lose a value in one of them (invariant 11).
 //
 //	findMissing   which columns and fields does the batch lack?
-//	checkLoss     does a replaced row have a value there? readOldRows asks for stored rows, and playStep for new ones
+//	checkLoss     does a replaced row have a value there? checkOldRow asks for stored rows, checkNewRows for others
 //
-// A loss fails the merge. The queue then splits the group, until the call fails alone.
+// A loss fails the merge. A group first finds all members with a loss, and goes on without them (merge_refuse.go).
 
 // A gap is a column or a field that a batch lacks, or that has such fields below it.
 type gap struct {
@@ -286,8 +286,8 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 				return err
 			}
 			_, err = m.view.eachHit(ctx, hasValue, replaced, func(hit rows.Hit) error {
-				return lossError(replacers[hit.Row], name,
-					"Partial can't keep it, because Arrow lacks its type, so set EraseMissing to erase it")
+				const advice = "Partial can't keep it, because Arrow lacks its type, so set EraseMissing to erase it"
+				return m.refuse(one, lossError(replacers[hit.Row], name, advice))
 			})
 			if err != nil {
 				return err

@@ -14,7 +14,7 @@ type outcome struct {
 	newRows  []newRow      // the rows that are left after all steps, in the order of their steps
 	counts   []rowCounts   // by member, as if each had been committed by itself
 	replaced []replacedRow // by step
-	loss     error         // not nil if a step erases a value that an earlier one has written
+	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
 
 	rows     arrow.RecordBatch // merge.rows, and after them the finished drafts
 	finished map[int32]int     // the position of a step's finished draft in rows
@@ -53,8 +53,8 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 	if m.view.appendOnly() && slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
 		return s, ErrAppendOnly // one member replaces the row of another
 	}
-	if m.outcome.loss != nil {
-		return s, m.outcome.loss
+	if err := m.settleLosses(); err != nil {
+		return s, err
 	}
 	for _, r := range m.outcome.newRows {
 		if r.updates != nil {
@@ -108,15 +108,15 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, ol
 		counts.inserted++
 		return append(live, newRow{step: s})
 	}
+	if err := m.checkNewRows(o, step, live); err != nil {
+		o.losses = append(o.losses, stepLoss{s, err})
+		return live
+	}
 	replaced := &o.replaced[s]
 	replaced.old, replaced.counted = deleted, deleted != nil
 	live = slices.DeleteFunc(live, func(r newRow) bool {
-		valueOf := func(c int) place { return m.valueOf(o, r.step, c) }
-		if m.keeps(step, valueOf) {
+		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
 			return false
-		}
-		if o.loss == nil {
-			o.loss = m.checkLoss(step, valueOf)
 		}
 		earlier := &o.replaced[r.step]
 		if m.steps[r.step].member == step.member { // both count as one row

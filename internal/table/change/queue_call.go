@@ -54,6 +54,7 @@ const (
 	held                      // the caller waits for a reservation, and then joins the queue again
 	nextGroup                 // the call goes to the end of the queue; its caller isn't told
 	sameGroup                 // its group begins again at once; its caller isn't told
+	afterGroup                // it begins again when the rest of its group has committed; its caller isn't told
 )
 
 // goOn is the answer of a step after which the caller takes another.

@@ -80,9 +80,14 @@ func (g *groupRun) givesWay(loss error, hadTurn bool) bool {
 
 // answers commits a group, and returns the answers of the callers that still wait. If one of several calls may have
 // made it fail, it returns split instead.
-func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
+func (q *Queue) answers(group []*call) (answers map[*call]answer, split bool) {
+	deferred := map[*call]bool{}
 	for again := false; ; again = true {
-		calls = q.sortOut(calls)
+		calls := q.sortOut(slices.DeleteFunc(slices.Clone(group), func(c *call) bool { return deferred[c] }))
+		if len(calls) == 0 && len(deferred) > 0 {
+			clear(deferred)
+			continue
+		}
 		if len(calls) == 0 {
 			return nil, false
 		}
@@ -90,11 +95,14 @@ func (q *Queue) answers(calls []*call) (answers map[*call]answer, split bool) {
 		if split {
 			return nil, true
 		}
-		beginsAgain := slices.ContainsFunc(results, func(a answer) bool { return a.route == sameGroup })
+		staysInGroup := func(a answer) bool { return a.route == sameGroup || a.route == afterGroup }
+		beginsAgain := len(deferred) > 0 || slices.ContainsFunc(results, staysInGroup)
 		answers = make(map[*call]answer, len(calls))
 		for i, c := range calls {
 			switch a := results[i]; {
 			case c.answered(), a.route == sameGroup:
+			case a.route == afterGroup:
+				deferred[c] = true
 			case beginsAgain: // without this call
 				c.reply(a)
 			default:

@@ -110,7 +110,7 @@ func mergeAlone(ctx context.Context, t Target, r *request) (Result, error) {
 
 // mergeAll commits requests as one version, with the result of running them in order. They have the same key columns
 // and [Options]. A request whose rows don't fit the table fails alone. The error is that of the commit as a whole,
-// which is also in the answers.
+// which is also in the answers, unless it is errLosses.
 func mergeAll(ctx context.Context, t Target, requests []*request) (answers []answer, err error) {
 	var m *merge
 	defer func() {

@@ -1,0 +1,129 @@
+package change
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
+)
+
+// During a rolling deployment, each group may have many upserts that would erase a value. Splitting the group until
+// each of them fails alone would stall the others. So one pass finds them, commits nothing, and ends with errLosses.
+// [live.Table.Do] confirms that the version is the newest. Then each member takes one of three routes:
+//
+//	final        It would erase a value of a stored row, so it is refused.
+//	afterGroup   It would only erase a value that an earlier member writes. That member may never commit, so the call
+//	             waits for the outcome. Later members with one of its keys wait, too, and so stay in order.
+//	sameGroup    The others begin again at once. A refused member may have hidden a loss, which the next pass finds.
+
+// errLosses says that members of a group would erase values. Their answers have the details.
+var errLosses = errors.New("an upsert of the group would erase a value")
+
+// A stepLoss is the error of a step that would erase a value.
+type stepLoss struct {
+	step int32
+	err  error
+}
+
+// refuse notes that a member would erase a value. It returns the loss instead if the merge has no other request.
+func (m *merge) refuse(one *member, loss error) error {
+	if m.refusals == nil {
+		return loss
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.refusals[one] == nil {
+		m.refusals[one] = loss
+	}
+	return nil
+}
+
+// checkOldRow checks the steps of a key against a stored row, whose values are at old. A refused step leaves the row
+// to the next one.
+func (m *merge) checkOldRow(r *oldRow, old place) error {
+	valueOf := func(int) place { return old }
+	first := r.deletedBy
+	r.deletedBy = noStep
+	for s := first; s != noStep; s = m.steps[s].next {
+		step := &m.steps[s]
+		if m.keeps(step, valueOf) {
+			continue
+		}
+		switch loss := m.checkLoss(step, valueOf); {
+		case loss == nil:
+			r.deletedBy = min(r.deletedBy, s)
+		case r.deletedBy == noStep:
+			if err := m.refuse(m.members[step.member], loss); err != nil {
+				return err
+			}
+		case m.wouldErase != nil:
+			m.mu.Lock()
+			m.wouldErase[s] = loss
+			m.mu.Unlock()
+		}
+	}
+	return nil
+}
+
+// checkNewRows returns an error if a step would erase a value in one of the rows that earlier steps have inserted.
+func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
+	if len(m.members[s.member].gaps) == 0 || m.view.appendOnly() { // such a table refuses the step in any case
+		return nil
+	}
+	for _, r := range live {
+		valueOf := func(c int) place { return m.valueOf(o, r.step, c) }
+		if m.keeps(s, valueOf) {
+			continue
+		}
+		if err := m.checkLoss(s, valueOf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settleLosses returns an error if the search or the outcome has found a loss.
+func (m *merge) settleLosses() error {
+	for _, loss := range m.outcome.losses {
+		member := m.steps[loss.step].member
+		refusal := m.wouldErase[loss.step]                    // it holds whether or not the earlier member commits
+		if m.refusals == nil || member == m.steps[0].member { // there is no earlier member to wait for
+			refusal = loss.err
+		}
+		if refusal == nil {
+			continue
+		}
+		if err := m.refuse(m.members[member], refusal); err != nil {
+			return err
+		}
+	}
+	if len(m.refusals)+len(m.outcome.losses) > 0 {
+		return errLosses
+	}
+	return nil
+}
+
+// answersAfterLosses returns the answers of a merge that has ended with errLosses.
+func (m *merge) answersAfterLosses(result Result) []answer {
+	hasLoss := make([]bool, len(m.members))
+	for _, loss := range m.outcome.losses {
+		hasLoss[m.steps[loss.step].member] = true
+	}
+	waiting := map[int32]bool{} // the keys of the members that wait
+	waits := func(key int32) bool { return key != keys.None && waiting[key] }
+	answers := make([]answer, len(m.members))
+	for i, one := range m.members {
+		switch {
+		case m.refusals[one] != nil:
+			answers[i] = answer{Result: Result{Attempts: result.Attempts}, err: m.refusals[one]}
+		case hasLoss[i] || slices.ContainsFunc(one.keyOf, waits):
+			answers[i].route = afterGroup
+			for _, key := range one.keyOf {
+				waiting[key] = true
+			}
+		default:
+			answers[i].route = sameGroup
+		}
+	}
+	return answers
+}
