@@ -45,7 +45,8 @@ func Deletion(where conflict.Read) Work {
 		Operation: "DELETE", Parameters: parameters(where), Reads: []conflict.Read{where}, keepsRowIDs: true,
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numDeletedRows": r.RowsDeleted} },
 		Find: func(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
-			return v.Matching(ctx, f, where)
+			marks, err := v.Matching(ctx, f, where)
+			return marks, v.withDeleteAdvice(err)
 		},
 		callsMatching: true,
 	}

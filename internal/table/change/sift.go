@@ -40,7 +40,7 @@ func (x *execution) sift(ctx context.Context, files []File, edit func(context.Co
 			return nil // a program may have replaced Find by a function that can decide
 		}
 		if err != nil {
-			return err
+			return x.view.withDeleteAdvice(err) // an update sifts no file that it has to confirm
 		}
 		where.sifted.Store(f.Key(), marks)
 		if marks.Rows.Cardinality() > 0 {

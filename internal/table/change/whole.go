@@ -10,6 +10,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/confirm"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -61,14 +63,26 @@ func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (Marks, 
 		v.warnOnce("%s is missing, so only the log's statistics show that all its rows match", f, err)
 		v.proofs.keep(v.definition, proof{add: f.Add, gone: true})
 		return Marks{All: true}, nil
-	case confirm.IsUnreadable(err) && !errors.Is(err, action.ErrOutside): // that error names its option
-		return Marks{}, fmt.Errorf("%w: the log's statistics can be false, so make the file readable. If it is lost "+
-			"for good, move it out of the table instead", err)
+	case errors.Is(err, action.ErrOutside), errors.Is(err, logstore.ErrOutside): // these errors name their options
+		return Marks{}, err
+	case confirm.IsUnreadable(err):
+		return Marks{}, fmt.Errorf("%w: the log's statistics can be false, so make the file readable", err)
 	case err != nil || shown.matched != c.text():
 		return Marks{}, err
 	}
 	v.proofs.keep(v.definition, shown)
 	return Marks{All: true, fileRows: shown.fileRows}, nil
+}
+
+// withDeleteAdvice adds a last resort to a delete's error from [View.Matching], if confirmAll has found the file
+// damaged. A file that is only forbidden or unsupported is healthy, and moving it would make the delete believe false
+// statistics. Change data may need the rows even of a file that goes whole.
+func (v *View) withDeleteAdvice(err error) error {
+	damaged := confirm.IsUnreadable(err) && errors.Is(err, leaf.ErrCorrupt) && !confirm.IsRefusal(err)
+	if !damaged || v.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
+		return err
+	}
+	return fmt.Errorf("%w. If it is lost for good, move it out of the table instead", err)
 }
 
 // stillProves reports whether what a file has shown earlier proves that all its live rows match a read. In doubt, the
