@@ -274,8 +274,8 @@ func TestUpsertComparesWithWhatTheRowWouldGet(t *testing.T) {
 	}
 }
 
-// Invariant 11.
-func TestUpsertKeepsValuesOfTypesThatArrowLacks(t *testing.T) {
+// geometryTable returns a table with one file. Row 1 has a value in the geometry column place, and row 2 has NULL.
+func geometryTable(t *testing.T) *deltaskip.Table {
 	old := parse(t, `[{"id":1,"place":"AQE="},{"id":2}]`, "id", bigint, "place", arrow.BinaryTypes.Binary)
 	table := tableOf(t, old, ways["vectors"])
 	first, _, err := table.Store().Get(t.Context(), deltalog.CommitName(0), 1<<20)
@@ -288,6 +288,12 @@ func TestUpsertKeepsValuesOfTypesThatArrowLacks(t *testing.T) {
 	if err = errors.Join(err, table.Refresh(t.Context())); err != nil {
 		t.Fatal(err)
 	}
+	return table
+}
+
+// Invariant 11.
+func TestUpsertKeepsValuesOfTypesThatArrowLacks(t *testing.T) {
+	table := geometryTable(t)
 	for route, upsert := range upsertRoutes {
 		for id, want := range map[int]string{1: "place", 2: "", 3: ""} {
 			batch := parse(t, fmt.Sprintf(`[{"id":%d}]`, id), "id", bigint)

@@ -17,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // The stream of an overwrite may come from a scan of the same table, and it can't be read again. So the rows that the
@@ -144,13 +143,9 @@ func (x *execution) rowsOnlyIn(
 }
 
 // sumOfHashes returns a fingerprint of some rows that doesn't depend on their order, and takes no memory for them.
+// It fails for a file that has a column whose type Arrow lacks, such as geometry. In other files, that column is NULL.
 func (x *execution) sumOfHashes(ctx context.Context, seed maphash.Seed, parts []*filePart) (uint64, error) {
 	v := x.view
-	for _, f := range v.Schema.Fields {
-		if f.Type.Kind != schema.Void && !v.Files.ArrowSchema().HasField(f.Name) {
-			return 0, fmt.Errorf("column %s can't be compared, because Arrow lacks its type", schema.QuoteName(f.Name))
-		}
-	}
 	var sum atomic.Uint64
 	size := func(p *filePart) int64 { return p.Size }
 	err := eachInBudget(ctx, x, parts, size, func(ctx context.Context, p *filePart) error {

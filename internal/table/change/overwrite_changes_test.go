@@ -175,6 +175,25 @@ func TestOverwriteComparesValuesOfEveryType(t *testing.T) {
 	}
 }
 
+// Invariant 12.
+func TestOverwriteComparesFilesWithoutTheirGeometryColumn(t *testing.T) {
+	ctx := t.Context()
+	only := func(id int) arrow.RecordBatch { return parse(t, fmt.Sprintf(`[{"id":%d}]`, id), "id", bigint) }
+	for id, mustFail := range map[int]bool{1: true, 3: false} { // row 1 loses its value
+		table := geometryTable(t)
+		_, appended := table.Append(ctx, only(3))
+		_, err := table.Overwrite(ctx, deltaskip.OverwriteOptions{}, streamOf(t, only(4), func() {
+			_, moved := table.UpsertWith(ctx, deltaskip.UpsertOptions{Keys: byID, EraseMissing: true}, only(id))
+			if err := errors.Join(appended, moved); err != nil {
+				t.Error(err)
+			}
+		}))
+		if errors.Is(err, deltaskip.ErrConflict) != mustFail || !mustFail && err != nil {
+			t.Errorf("row %d has moved to another file: %v", id, err)
+		}
+	}
+}
+
 func TestOverwriteThatLosesToItsOwnCopyIsAlreadyCommitted(t *testing.T) {
 	store := &storetest.Mem{}
 	table, other := create(t, store, definition.Options{}), create(t, store, definition.Options{})
