@@ -68,7 +68,8 @@ func (t *Table) UpdateWith(
 //
 // If others add, change or delete rows that it replaces after the call has begun, the error matches [ErrConflict], and
 // nothing is written. Compactions and changes of other rows don't count. To replace such rows, too, set a Confirm that
-// accepts them. Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
+// accepts them. If others rename or drop a column or field meanwhile, the error matches ErrConflict even with Confirm.
+// Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
 func (t *Table) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (ChangeResult, error) {

@@ -106,4 +106,5 @@
 //  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing. An update
 //     erases none in a field that its new value lacks.
 //  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.
+//     It fails if a column or field that the table had then is renamed or dropped.
 package change

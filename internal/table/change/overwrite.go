@@ -25,7 +25,8 @@ import (
 )
 
 // Overwrite replaces rows of a table by those of a stream, in one commit. It reads the stream once. After a conflict,
-// it only looks for the rows to delete again. It fails if others have changed these rows since the call began.
+// it only looks for the rows to delete again. It fails if others have changed these rows since the call began, or
+// have renamed or dropped a column.
 func Overwrite(
 	ctx context.Context, t Target, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (result Result, err error) {
@@ -60,6 +61,9 @@ func Overwrite(
 		Actions: o.Actions, Files: o.Files, Budget: o.Budget, Progress: o.Progress, UserMetadata: o.UserMetadata,
 	})
 	x.plan = func(v *View) (Work, error) {
+		if err := v.checkSameColumns(x.first); err != nil {
+			return Work{}, err
+		}
 		work, err := w.plan(ctx, v)
 		if err != nil {
 			return Work{}, err

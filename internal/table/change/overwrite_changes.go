@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // The stream of an overwrite may come from a scan of the same table, and it can't be read again. So the rows that the
@@ -27,40 +29,85 @@ import (
 //
 //	parts of files that only one version has ──► their rows that match ──► same number? ──► same values?
 
-// A changedRowsError says that other writers have changed the rows of an overwrite. Its conflict names the version in
-// which the overwrite found that out.
-type changedRowsError struct {
+// An outdatedError says that other writers have changed the rows or the columns of an overwrite. Its conflict names the
+// version in which the overwrite found that out.
+type outdatedError struct {
 	conflict *conflict.Conflict
 	since    int64
-	doubt    error // why the rows couldn't be compared; nil if they differ
+	what     string // the other writers have done
 }
 
-func (e *changedRowsError) Error() string {
-	what := "have changed rows that the overwrite would replace"
-	if e.doubt != nil {
-		what = fmt.Sprintf("may %s (%s)", what, errtext.Cause(e.doubt))
-	}
+func (e *outdatedError) Error() string {
 	return fmt.Sprintf("conflict: other writers %s, between versions %d and %d. Nothing was written: "+
-		"run the overwrite again, with rows that are up to date", what, e.since, e.conflict.Winner.Version)
+		"run the overwrite again, with rows that are up to date", e.what, e.since, e.conflict.Winner.Version)
 }
 
-func (e *changedRowsError) Unwrap() error { return e.conflict }
+func (e *outdatedError) Unwrap() error { return e.conflict }
+
+// checkSameColumns returns an error if a column or field of an older version has another name in the view, or is gone.
+// The new rows have the old names, so they would undo the migration even if no row has changed. old may be nil.
+func (v *View) checkSameColumns(old *conflict.Transaction) error {
+	if old == nil || old.Metadata.SchemaString == v.Txn.Metadata.SchemaString {
+		return nil
+	}
+	m := old.Metadata
+	before, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err != nil {
+		return err
+	}
+	path := lostField(before.Fields, v.Schema.Fields)
+	if path == "" {
+		return nil
+	}
+	c := rowConflict(conflict.MetadataChanged, v.Txn.ReadVersion)
+	c.Reason = conflict.MetadataChange
+	return &outdatedError{conflict: c, since: old.ReadVersion, what: "have renamed or dropped column " + path}
+}
+
+// lostField returns the path of an old field that is renamed or gone, or "". A field's physical name is its identity.
+func lostField(old, now []*schema.Field) string {
+	byName := make(map[string]*schema.Field, len(now))
+	for _, f := range now {
+		byName[f.Name] = f
+	}
+	for _, f := range old {
+		same := byName[f.Name]
+		if same == nil || same.PhysicalName != f.PhysicalName {
+			return schema.QuoteName(f.Name)
+		}
+		if path := lostBelow(f.Type, same.Type); path != "" {
+			return schema.QuoteName(f.Name) + "." + path
+		}
+	}
+	return ""
+}
+
+// lostBelow is like lostField for the fields within a type, including those in lists and maps.
+func lostBelow(old, now schema.Type) string {
+	if old.Nested == nil {
+		return ""
+	}
+	a, b := old.Nested, cmp.Or(now.Nested, &schema.Nested{})
+	return cmp.Or(lostField(a.Fields, b.Fields), lostBelow(a.Key, b.Key), lostBelow(a.Elem, b.Elem))
+}
 
 // checkSameRows returns an error unless a read has the same rows in an older version as in that of the execution's
 // view, where it has the given files. In doubt, the rows have changed.
 func (x *execution) checkSameRows(
 	ctx context.Context, old *conflict.Transaction, read conflict.Read, files []File,
 ) error {
+	what := "have changed rows that the overwrite would replace"
 	kind, err := x.compareRows(ctx, old, read, files)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return notCommitted(ctx)
 	case err != nil:
 		kind = conflict.ConcurrentWrite
+		what = fmt.Sprintf("may %s (%s)", what, errtext.Cause(err))
 	case kind == 0:
 		return nil
 	}
-	return &changedRowsError{conflict: rowConflict(kind, x.view.Txn.ReadVersion), since: old.ReadVersion, doubt: err}
+	return &outdatedError{conflict: rowConflict(kind, x.view.Txn.ReadVersion), since: old.ReadVersion, what: what}
 }
 
 // compareRows returns the kind of the conflict for checkSameRows, or 0 if there is none.

@@ -3,6 +3,7 @@ package change_test
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -29,6 +30,18 @@ func beforeCommit(store logstore.Store, f func()) logstore.Store {
 		}
 		return nil
 	})
+}
+
+type stream = iter.Seq2[arrow.RecordBatch, error]
+
+// An overwriteRoute is a way in which an overwrite reaches a table.
+type overwriteRoute = func(*testing.T, *deltaskip.Table, deltaskip.OverwriteOptions, stream) error
+
+var overwriteRoutes = map[string]overwriteRoute{
+	"table": func(t *testing.T, table *deltaskip.Table, o deltaskip.OverwriteOptions, rows stream) error {
+		_, err := table.Overwrite(t.Context(), o, rows)
+		return err
+	},
 }
 
 // A rival changes a table and a model of it.
@@ -190,6 +203,80 @@ func TestOverwriteComparesFilesWithoutTheirGeometryColumn(t *testing.T) {
 		}))
 		if errors.Is(err, deltaskip.ErrConflict) != mustFail || !mustFail && err != nil {
 			t.Errorf("row %d has moved to another file: %v", id, err)
+		}
+	}
+}
+
+// Invariant 12.
+func TestOverwriteFailsExactlyIfAColumnIsRenamedOrDropped(t *testing.T) {
+	ctx := t.Context()
+	point := structOf("a", bigint, "b", bigint)
+	rows := parse(t, `[{"id":1,"n":1,"v":"a","s":{"a":1},"l":[{"a":1}]}]`, "id", bigint,
+		"n", arrow.PrimitiveTypes.Int32, "v", varchar, "s", point, "l", arrow.ListOf(point))
+	type step = func(*deltaskip.Table) (deltaskip.Committed, error)
+	rename := func(from, to string) step {
+		return func(table *deltaskip.Table) (deltaskip.Committed, error) { return table.RenameColumn(ctx, from, to) }
+	}
+	drop := func(name string) step {
+		return func(table *deltaskip.Table) (deltaskip.Committed, error) { return table.DropColumns(ctx, name) }
+	}
+	add := func(name string, typ arrow.DataType) step {
+		column := structOf(name, typ).Field(0)
+		return func(table *deltaskip.Table) (deltaskip.Committed, error) { return table.AddColumns(ctx, column) }
+	}
+	widen := func(o deltaskip.TypeOptions) step {
+		return func(table *deltaskip.Table) (deltaskip.Committed, error) {
+			return table.ChangeType(ctx, "n", bigint, o)
+		}
+	}
+	track := func(table *deltaskip.Table) (deltaskip.Committed, error) {
+		return table.SetProperties(ctx, map[string]string{"delta.enableRowTracking": "true"})
+	}
+	for name, c := range map[string]struct {
+		steps []step
+		lost  string
+	}{
+		"rename":               {[]step{rename("v", "w")}, "v"},
+		"rename and add":       {[]step{rename("v", "w"), add("v", varchar)}, "v"},
+		"rename in Where":      {[]step{rename("id", "key")}, "id"},
+		"rename a field":       {[]step{rename("s.a", "c")}, "s.a"},
+		"drop":                 {[]step{drop("v")}, "v"},
+		"drop and add":         {[]step{drop("v"), add("v", varchar)}, "v"},
+		"drop in a list":       {[]step{drop("l.element.b")}, "l.b"},
+		"add":                  {[]step{add("w", varchar), add("s", structOf("c", bigint))}, ""},
+		"add and drop":         {[]step{add("w", varchar), drop("w")}, ""},
+		"widen":                {[]step{widen(deltaskip.TypeOptions{})}, ""},
+		"widen with a rewrite": {[]step{widen(deltaskip.TypeOptions{Rewrite: true})}, ""},
+		"track rows":           {[]step{track}, ""},
+	} {
+		for route, overwrite := range overwriteRoutes {
+			for _, when := range []string{"stream", "commit"} {
+				other := tableOf(t, rows, with(ways["vectors"], "delta.columnMapping.mode", "name"))
+				migrate := sync.OnceFunc(func() {
+					for _, step := range c.steps {
+						if _, err := step(other); err != nil {
+							t.Error(err)
+						}
+					}
+				})
+				table, err := deltaskip.Open(ctx, beforeCommit(other.Store(), migrate), deltaskip.Options{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				o := deltaskip.OverwriteOptions{Where: "id > 0"}
+				err = overwrite(t, table, o, func(yield func(arrow.RecordBatch, error) bool) {
+					if yield(rows, nil) && when == "stream" {
+						migrate()
+					}
+				})
+				named := errors.Is(err, deltaskip.ErrConflict) && strings.Contains(err.Error(), "column "+c.lost+",")
+				if c.lost == "" && err != nil || c.lost != "" && !named {
+					t.Errorf("%s, at the %s, %s: %v", name, when, route, err)
+				}
+				table.Close()
+				other.Close()
+				checkFiles(t, other.Store())
+			}
 		}
 	}
 }

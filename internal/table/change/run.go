@@ -297,8 +297,13 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 				return nil, err
 			}
 		}
-		txn, files, err = x.beginReading(ctx, x.work.Reads...)
-		if err == nil && x.definition.Same(live.DefinitionOf(txn)) {
+		var failed error
+		if txn, files, failed = x.beginReading(ctx, x.work.Reads...); failed != nil {
+			// The reads may name a column that was renamed since the plan. The next plan then reports that.
+			if txn, _, err = x.beginReading(ctx); err != nil || x.definition.Same(live.DefinitionOf(txn)) {
+				return nil, failed
+			}
+		} else if x.definition.Same(live.DefinitionOf(txn)) {
 			x.view = x.view.at(txn)
 			return files, x.bindReads()
 		}
