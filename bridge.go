@@ -1,6 +1,8 @@
 package deltaskip
 
 import (
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
@@ -14,6 +16,7 @@ var (
 	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
 	snapshotOps    = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
+	structOps      = bridge.Of[bridge.Structs[arrow.Schema, arrow.RecordBatch]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )
 

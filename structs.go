@@ -49,7 +49,7 @@ func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options)
 	if t, err = Open(ctx, store, o); err != nil {
 		return nil, err
 	}
-	err = withBatch[T](ctx, t, nil, nil, func(none arrow.RecordBatch) error {
+	err = withBatch(ctx, t, inserting[T](nil), nil, func(none arrow.RecordBatch) error {
 		return definition.Check(t.Head().Metadata, none.Schema(), d)
 	})
 	if e, ok := errors.AsType[*RowError](err); ok {
@@ -150,7 +150,7 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 		return committed, asRowError(err)
 	}
 	var committed Committed
-	err := withBatch(ctx, t, rows, o.Actions, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, inserting(rows), o.Actions, func(batch arrow.RecordBatch) (err error) {
 		committed, err = t.AppendWith(ctx, o, batch)
 		return err
 	})
@@ -158,7 +158,10 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 }
 
 // UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so it fails if a
-// replaced row would lose a value in a column that T lacks.
+// replaced row would lose a value in a column or a field that T lacks.
+//
+// If a value of type any or json.RawMessage goes to a struct, the same holds for a field that no row has in its JSON.
+// A field that some rows have is NULL in the others.
 func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) (ChangeResult, error) {
 	return UpsertRowsWith(ctx, t, UpsertOptions{Keys: keys}, rows)
 }
@@ -167,7 +170,7 @@ func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) 
 // values.
 func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows []T) (ChangeResult, error) {
 	var result ChangeResult
-	err := withBatch(ctx, t, rows, o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, replacing(rows), o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
 		result, err = t.UpsertWith(ctx, o, batch)
 		return err
 	})
@@ -177,10 +180,12 @@ func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows 
 // Set returns a function for [Table.Update] and [Tx.Update] that gives each row the values of a struct. Its fields are
 // as in [AppendRows], and a field that is nil sets NULL. Other columns keep their values.
 //
+// The update fails if a row would lose a value in a field that a new struct value lacks, be it a Go struct or JSON.
+//
 //	result, err := table.Update(ctx, "status = 'new'", deltaskip.Set(struct{ Status string }{"paid"}))
 func Set[T any](values T) func(arrow.RecordBatch) (arrow.RecordBatch, error) {
 	return func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
-		row, err := records.BatchFor([]T{values}, old.Schema())
+		row, err := replacing([]T{values})(old.Schema())
 		if err != nil {
 			return nil, asRowError(err)
 		}
@@ -189,11 +194,25 @@ func Set[T any](values T) func(arrow.RecordBatch) (arrow.RecordBatch, error) {
 	}
 }
 
+// A conversion converts some structs to the columns of a table.
+type conversion func(table *arrow.Schema) (arrow.RecordBatch, error)
+
+// inserting returns the conversion for new rows.
+func inserting[T any](rows []T) conversion {
+	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return records.BatchFor(rows, table) }
+}
+
+// replacing returns the conversion for rows that replace others. Its batch lacks the fields that JSON values lack, so
+// that these fields don't pass for explicit NULLs.
+func replacing[T any](rows []T) conversion {
+	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return structOps.ReplacingBatch(rows, table) }
+}
+
 // withBatch converts structs to the columns of a table, and calls use with them. The names and types of the batch come
 // from the version that is known, so a refusal of the batch may be about an old version, too. actions are those that
 // use commits.
-func withBatch[T any](
-	ctx context.Context, t *Table, rows []T, actions []Action, use func(arrow.RecordBatch) error,
+func withBatch(
+	ctx context.Context, t *Table, convert conversion, actions []Action, use func(arrow.RecordBatch) error,
 ) error {
 	numbers := t.live.Batches() // a higher number may commit during the conversion
 	err := t.live.Do(ctx, func(c *live.Call) error {
@@ -204,7 +223,7 @@ func withBatch[T any](
 		if err != nil {
 			return err
 		}
-		batch, err := records.BatchFor(rows, s)
+		batch, err := convert(s)
 		if err != nil {
 			return asRowError(err)
 		}
@@ -269,7 +288,7 @@ func ScanRowsIn[T any](ctx context.Context, tx *Tx, q Query) iter.Seq2[T, error]
 
 // AppendRowsIn is [AppendRows] within a transaction.
 func AppendRowsIn[T any](ctx context.Context, tx *Tx, rows []T) error {
-	batch, err := batchIn(tx, rows)
+	batch, err := batchIn(tx, inserting(rows))
 	if err != nil {
 		return err
 	}
@@ -279,7 +298,7 @@ func AppendRowsIn[T any](ctx context.Context, tx *Tx, rows []T) error {
 
 // UpsertRowsIn is [UpsertRowsWith] within a transaction.
 func UpsertRowsIn[T any](ctx context.Context, tx *Tx, o UpsertOptions, rows []T) (ChangeResult, error) {
-	batch, err := batchIn(tx, rows)
+	batch, err := batchIn(tx, replacing(rows))
 	if err != nil {
 		return ChangeResult{}, err
 	}
@@ -288,11 +307,11 @@ func UpsertRowsIn[T any](ctx context.Context, tx *Tx, o UpsertOptions, rows []T)
 }
 
 // batchIn converts structs to the columns of a transaction's version.
-func batchIn[T any](tx *Tx, rows []T) (arrow.RecordBatch, error) {
+func batchIn(tx *Tx, convert conversion) (arrow.RecordBatch, error) {
 	s, err := tx.Schema()
 	if err != nil {
 		return nil, err
 	}
-	batch, err := records.BatchFor(rows, s)
+	batch, err := convert(s)
 	return batch, asRowError(err)
 }

@@ -29,7 +29,7 @@ import (
 func Structs[T any](batches iter.Seq2[arrow.RecordBatch, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var row, zero T
-		g, err := rowType[T]()
+		g, err := rowType(reflect.TypeFor[T]())
 		if err != nil {
 			yield(zero, err)
 			return
@@ -65,7 +65,7 @@ func Structs[T any](batches iter.Seq2[arrow.RecordBatch, error]) iter.Seq2[T, er
 
 // Columns returns the names of the columns that rows of type T need, as a table spells them. table may be nil.
 func Columns[T any](table *arrow.Schema) ([]string, error) {
-	g, err := rowType[T]()
+	g, err := rowType(reflect.TypeFor[T]())
 	if err != nil {
 		return nil, err
 	}

@@ -91,9 +91,8 @@ var (
 	rowTypes sync.Map // *goType by reflect.Type
 )
 
-// rowType describes T, which is a struct or a pointer to one. The result describes the struct.
-func rowType[T any]() (*goType, error) {
-	t := reflect.TypeFor[T]()
+// rowType describes t, which is a struct or a pointer to one. The result describes the struct.
+func rowType(t reflect.Type) (*goType, error) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/govalue"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -40,7 +41,7 @@ import (
 // and dates of other packages work. A wrapper such as sql.NullString or pgtype.Timestamptz is stored as the value that
 // it holds, or as NULL. docs/features.md lists all types.
 func Schema[T any]() (*arrow.Schema, error) {
-	w, err := newRowWriter[T](nil)
+	w, err := newRowWriter(reflect.TypeFor[T](), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -53,17 +54,28 @@ func Batch[T any](rows []T) (arrow.RecordBatch, error) { return BatchFor(rows, n
 
 // BatchFor is like [Batch], but a column that a table has gets the table's type. So an int fits a decimal column, and a
 // time.Time a date column, as long as each value converts exactly.
+//
+// If a value such as a json.RawMessage becomes a struct, the fields that its JSON lacks are NULL. An upsert of this
+// batch erases their old values, whereas deltaskip.UpsertRows refuses to.
 func BatchFor[T any](rows []T, table *arrow.Schema) (arrow.RecordBatch, error) {
-	idle := idleWritersOf[T](table != nil)
+	return withWriter(reflect.ValueOf(rows), table, (*rowWriter).wholeBatch)
+}
+
+// withWriter calls convert with a writer for a slice of rows.
+func withWriter(
+	rows reflect.Value, table *arrow.Schema, convert func(*rowWriter, reflect.Value) (arrow.RecordBatch, error),
+) (arrow.RecordBatch, error) {
+	row := rows.Type().Elem()
+	idle := idleWritersOf(row, table != nil)
 	w, _ := idle.Get().(*rowWriter)
 	if w == nil || w.table != table {
 		var err error
-		if w, err = newRowWriter[T](table); err != nil {
+		if w, err = newRowWriter(row, table); err != nil {
 			return nil, err
 		}
 	}
-	batch, err := w.batch(reflect.ValueOf(rows), 0, len(rows), math.MaxInt)
-	if err == nil && len(rows) <= maxReusedRows {
+	batch, err := convert(w, rows)
+	if err == nil && rows.Len() <= maxReusedRows {
 		idle.Put(w)
 	}
 	return batch, err
@@ -80,8 +92,8 @@ type idleKey struct {
 	forTable bool
 }
 
-func idleWritersOf[T any](forTable bool) *sync.Pool {
-	key := idleKey{reflect.TypeFor[T](), forTable}
+func idleWritersOf(row reflect.Type, forTable bool) *sync.Pool {
+	key := idleKey{row, forTable}
 	pool, ok := idleWriters.Load(key)
 	if !ok {
 		pool, _ = idleWriters.LoadOrStore(key, new(sync.Pool))
@@ -92,7 +104,7 @@ func idleWritersOf[T any](forTable bool) *sync.Pool {
 // Batches is like [BatchFor], but converts some thousand rows at a time, so that it needs little memory.
 func Batches[T any](rows []T, table *arrow.Schema) iter.Seq2[arrow.RecordBatch, error] {
 	return func(yield func(arrow.RecordBatch, error) bool) {
-		w, err := newRowWriter[T](table)
+		w, err := newRowWriter(reflect.TypeFor[T](), table)
 		for from := 0; err == nil && from < len(rows); {
 			var batch arrow.RecordBatch
 			to := min(from+batchRows/2, len(rows))
@@ -117,13 +129,16 @@ type rowWriter struct {
 	table  *arrow.Schema // for which it was made; may be nil
 	row    write
 	digits []byte // scratch for the text of a number
+
+	nestsJSON bool                               // some JSON value becomes a struct, a list or a map
+	uses      map[*rowbuild.Column]*fielduse.Use // get the JSON values of their columns; nil except in narrowBatch
 }
 
 // A write appends an addressable value to its column.
 type write func(v reflect.Value) *rowbuild.Fault
 
-func newRowWriter[T any](table *arrow.Schema) (*rowWriter, error) {
-	g, err := rowType[T]()
+func newRowWriter(row reflect.Type, table *arrow.Schema) (*rowWriter, error) {
+	g, err := rowType(row)
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +150,11 @@ func newRowWriter[T any](table *arrow.Schema) (*rowWriter, error) {
 	var f *rowbuild.Fault
 	w.row, f = w.structs(g, w.Root)
 	return w, errorAt(f, -1)
+}
+
+// wholeBatch converts all rows.
+func (w *rowWriter) wholeBatch(rows reflect.Value) (arrow.RecordBatch, error) {
+	return w.batch(rows, 0, rows.Len(), math.MaxInt)
 }
 
 // batch converts the rows from one position up to another, or fewer if they take more than maxBytes.
@@ -185,6 +205,7 @@ func (w *rowWriter) value(g *goType, c *rowbuild.Column) (write, *rowbuild.Fault
 func (w *rowWriter) validValue(g *goType, c *rowbuild.Column) (write, *rowbuild.Fault) {
 	switch kind := c.Type.Kind; {
 	case g.usesJSON(kind):
+		w.nestsJSON = w.nestsJSON || kind.Container()
 		return func(v reflect.Value) *rowbuild.Fault { return w.json(g, c, v) }, nil
 	case g.shape == asPointer:
 		elem, f := w.value(g.elem, c)
@@ -289,11 +310,19 @@ func (w *rowWriter) json(g *goType, c *rowbuild.Column, v reflect.Value) *rowbui
 	if g.holdsJSON() && c.Type.Kind == schema.String {
 		return w.AppendText(c, bytesIn(v))
 	} else if g.holdsJSON() {
-		return w.AppendJSON(c, bytesIn(v))
+		return w.jsonText(c, bytesIn(v))
 	}
 	text, err := govalue.JSON(v.Addr().Interface())
 	if err != nil {
 		return rowbuild.Faultf("%v", err)
+	}
+	return w.jsonText(c, text)
+}
+
+// jsonText appends a JSON value, and notes its fields if the batch will be narrowed.
+func (w *rowWriter) jsonText(c *rowbuild.Column, text []byte) *rowbuild.Fault {
+	if w.uses != nil {
+		w.uses[c].See(text)
 	}
 	return w.AppendJSON(c, text)
 }

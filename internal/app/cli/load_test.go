@@ -194,6 +194,34 @@ func TestUpsertErasesOnlyWhatItIsTold(t *testing.T) {
 	s.run("read t --where 's IS NULL AND m IS NULL' --count", exitDone, "1")
 }
 
+func TestUpsertOfAnObjectWithoutKnownFields(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl":      `{"id":1,"s":{"a":1,"b":2}}` + "\n" + `{"id":2,"s":{}}`,
+		"empty.jsonl":    `{"id":1,"s":{}}`,
+		"empty.csv":      "id,s\n1,{}\n",
+		"unknown.jsonl":  `{"id":1,"s":{"c":3}}`,
+		"harmless.jsonl": `{"id":2,"s":{},"n":1}` + "\n" + `{"id":3,"s":{},"n":1}`,
+		"null.jsonl":     `{"id":1,"s":null}`,
+	})
+	s.run("append t old.jsonl --create", exitDone)
+	for _, input := range []string{"empty.jsonl", "empty.csv", "unknown.jsonl --ignore-extra"} {
+		for _, flag := range []string{"", "--dry-run"} {
+			s.run("upsert t --key id "+input+" "+flag, exitError, "the input lacks s.a")
+		}
+	}
+	s.run("upsert t --key id harmless.jsonl --add-columns --dry-run", exitDone, "would insert 1 row, update 1")
+	s.run("upsert t --key id harmless.jsonl --add-columns", exitDone, "inserted 1 row, updated 1")
+	s.run("upsert t --key id null.jsonl", exitDone, "updated 1")
+	s.run("read t --format jsonl", exitDone, `{"id":1,"s":null`, `{"id":3,"s":{"a":null,"b":null}`)
+}
+
+func TestUpsertAddsAllDeclaredFields(t *testing.T) {
+	s := newSandbox(t, map[string]string{"ids.csv": "id\n1\n", "new.jsonl": `{"id":1,"s":{"a":1},"e":{}}`})
+	s.run("append t ids.csv --create", exitDone)
+	s.run("upsert t --key id new.jsonl --add-columns --schema 's struct<a:int,b:int>, e struct<a:int>'", exitDone)
+	s.run("read t --format jsonl", exitDone, `{"id":1,"s":{"a":1,"b":null},"e":{"a":null}}`)
+}
+
 func TestDeclaringAKey(t *testing.T) {
 	s := newSandbox(t, people)
 	s.run("append t a.csv --declare-key id", exitUsage, "add --create")

@@ -55,3 +55,32 @@ func TestUserMetadataOfCommands(t *testing.T) {
 		s.run("log t --json", exitDone, `"userMetadata":"by-`+line[:6])
 	}
 }
+
+func TestUpdateErasesOnlyWhatItIsTold(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl": `{"id":1,"s":{"a":1,"b":2},"l":[{"a":1,"b":2}],"m":{"k":{"a":1,"b":2}},"o":{"a b":1}}` + "\n" +
+			`{"id":2,"s":{"a":1},"l":[{"a":1}]}`,
+	})
+	s.run("append t old.jsonl --create --schema 'm map<string,struct<a:bigint,b:bigint>>' "+
+		"--property delta.columnMapping.mode=name", exitDone)
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		for value, lost := range map[string]string{
+			`s={"A":3}`:       "s.b",
+			`s={}`:            "s.a",
+			`o={}`:            "o.`a b`",
+			`l=[{"a":3}]`:     "l.element.b",
+			`l=[{}]`:          "l.element.a",
+			`m={"k":{"a":3}}`: "m.value.b",
+		} {
+			s.run("update t --where true --set '"+value+"' "+flag, exitError, "lacks the field "+lost)
+		}
+	}
+	s.run("read t --where 's.b = 2' --count", exitDone, "1")
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		s.run(`update t --where 'id = 2' --set 's={"a":3}' --set 'l=[{"a":3}]' --set 'o={}' `+flag, exitDone, "1 row")
+		s.run(`update t --where 'id = 1' --set 's={"a":4,"b":null}' --set 'l=[]' --set-null m `+flag, exitDone, "1 row")
+	}
+	s.run("read t --format jsonl", exitDone,
+		`"s":{"a":3,"b":null},"l":[{"a":3,"b":null}],"m":null,"o":{"a b":null}`,
+		`"s":{"a":4,"b":null},"l":[],"m":null,"o":{"a b":1}`)
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 )
 
 // A kind is what a text in CSV looks like.
@@ -226,7 +227,7 @@ func (d *csvDecoder) describe(c *columns) error {
 	d.noteMissingHeader(c.known)
 	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
-	uses := make([]*fieldUse, len(d.header))
+	uses := make([]*fielduse.Use, len(d.header))
 	open := false
 	for i, name := range d.header {
 		if name == "" {
@@ -263,7 +264,7 @@ func (d *csvDecoder) describe(c *columns) error {
 
 // see adds all rows to the guesses and the uses, which are parallel to the header and may be nil. Notes come when the
 // rows are read.
-func (d *csvDecoder) see(guesses []*guess, uses []*fieldUse) error {
+func (d *csvDecoder) see(guesses []*guess, uses []*fielduse.Use) error {
 	dialects := make([]*dialect, len(guesses))
 	for i := range dialects {
 		dialects[i] = d.dialectOf(i)
@@ -276,7 +277,7 @@ func (d *csvDecoder) see(guesses []*guess, uses []*fieldUse) error {
 		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
 		for i, g := range guesses {
 			if uses[i] != nil {
-				uses[i].see([]byte(d.fields[i].text))
+				uses[i].See([]byte(d.fields[i].text))
 			}
 			if g == nil {
 				continue

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -302,10 +303,10 @@ func (k *keyCounter) countLine(line []byte) {
 				return
 			}
 			if colon := jsonscan.Space(line, end); depth == 1 && jsonscan.At(line, colon) == ':' {
-				name := unquoted(line[i:end], plain)
+				name := fielduse.Unquoted(line[i:end], plain)
 				k.count(name)
 				if len(k.uses) > 0 {
-					k.uses[key(string(name))].see(line[colon+1:])
+					k.uses.of(string(name)).See(line[colon+1:])
 				}
 			}
 			i = end - 1

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 )
 
 // Whole is like [Reader.Rows], but returns all rows as one batch, for an upsert. All sources must have the same
@@ -20,7 +21,6 @@ import (
 // counted at first, and are read again if they fit. Whole implies Keep.
 func (r *Reader) Whole(ctx context.Context, s *arrow.Schema) (arrow.RecordBatch, error) {
 	r.Keep()
-	s = r.uses.narrow(s)
 	w := &whole{r: r}
 	defer w.drop()
 	kept, err := w.read(ctx, s, cmp.Or(r.o.MaxUpsertBytes, math.MaxInt64)/4)
@@ -39,7 +39,9 @@ func (r *Reader) Whole(ctx context.Context, s *arrow.Schema) (arrow.RecordBatch,
 		datacolumn.Release(parts)
 		w.parts[i] = nil
 	}
-	return array.NewRecordBatch(arrow.NewSchema(w.fields, nil), columns, r.Count()), nil
+	batch := array.NewRecordBatch(arrow.NewSchema(w.fields, nil), columns, r.Count())
+	defer batch.Release()
+	return fielduse.Narrow(batch, r.uses.of), nil
 }
 
 // whole collects the arrays of batches.

@@ -202,3 +202,8 @@ type Alterations[Table, Transaction any] struct {
 	OnNewest func(t *Table, ctx context.Context, attempt func(context.Context, *Transaction) error) error
 	AddAgain func(*Transaction, []*action.Add)
 }
+
+// Structs has a function of package records, by which upserts and updates of structs notice missing fields.
+type Structs[Schema, RecordBatch any] struct {
+	ReplacingBatch func(rows any, table *Schema) (RecordBatch, error)
+}

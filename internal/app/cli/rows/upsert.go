@@ -162,6 +162,9 @@ func (f *upsertFlags) chooseColumns(ctx context.Context, l *load) error {
 	var chosen []arrow.Field
 	for _, found := range l.columns.Fields() {
 		i := slices.IndexFunc(own, func(f arrow.Field) bool { return f.Name == found.Name })
+		if i < 0 { // a new column gets all fields of --schema, and has no values to lose
+			l.input.KeepFields(found.Name)
+		}
 		switch {
 		case i >= 0 && l.IgnoreExtra: // a struct of the input may have more fields
 			chosen = append(chosen, own[i])
