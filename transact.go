@@ -102,8 +102,14 @@ func (tx *Tx) Update(
 }
 
 // Overwrite is like [Table.Overwrite]. The stream may be a scan of the transaction. Any other stream has to be made
-// again for each call of the transaction's function. If others change the replaced rows, the function is called again,
-// and the overwrite then replaces their rows.
+// again for each call of the transaction's function.
+//
+// After a conflict, the function is called again. If that call has scanned or counted rows through tx by the end of the
+// stream, the overwrite replaces the rows that the call sees. Otherwise the error matches [ErrConflict] in these cases:
+//
+//   - Since the first call, others have changed rows that the overwrite replaces, and no Confirm accepts that.
+//   - Since the first call, others have renamed or dropped a column or field.
+//   - The stream had rows in an earlier call, and has none now.
 func (tx *Tx) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (ChangeResult, error) {

@@ -36,7 +36,7 @@
 // linger there. With a single queue, those would have to wait for searches, and for the reruns of transactions.
 //
 // An overwrite (overwrite.go) is a delete whose new rows were written before. It fails if others have changed the old
-// rows meanwhile (overwrite_changes.go).
+// rows meanwhile (overwrite_changes.go). So does the rerun of a transaction that reads nothing (overwrite_rerun.go).
 //
 // # Transactions
 //
@@ -106,5 +106,6 @@
 //  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing. An update
 //     erases none in a field that its new value lacks.
 //  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.
-//     It fails if a column or field that the table had then is renamed or dropped.
+//     It fails if a column or field that the table had then is renamed or dropped. In a transaction, the call begins
+//     with the first run, unless the current run has scanned or counted rows.
 package change

@@ -64,11 +64,14 @@ func Overwrite(
 		if err := v.checkSameColumns(x.first); err != nil {
 			return Work{}, err
 		}
+		w.checked = x.first
 		work, err := w.plan(ctx, v)
+		if t.sandbox != nil {
+			w.checked, err = t.sandbox.x.overwrites.check(v, w.rows.SawRows, err)
+		}
 		if err != nil {
 			return Work{}, err
 		}
-		w.checked = x.first
 		work.confirm = func(r Result, files []File) error { return w.confirm(ctx, x, r, files) }
 		return work, x.poll(ctx) // the stream may have taken hours
 	}
@@ -82,8 +85,8 @@ type overwrite struct {
 	where predicate.Expr // nil without o.Where
 	text  string         // of where, with the values of its parameters
 	rows  load.Load
-	// checked is the newest version in which the old rows are known to be the same as when the call began. It is nil in
-	// a transaction, which checks its reads when it commits.
+	// checked is the newest version in which the old rows are known to be the same as when the call began. A
+	// transaction checks its reads when it commits, so there it is nil unless the run is a blind rerun.
 	checked *conflict.Transaction
 	// refusal is the error of o.Confirm, or the conflict with other writers. No new attempt can help, even if it is a
 	// conflict or an unknown outcome in another table.

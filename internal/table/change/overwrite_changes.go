@@ -121,6 +121,12 @@ func (x *execution) compareRows(
 	case old.ReadVersion == v.Txn.ReadVersion:
 		return 0, nil
 	}
+	if x.sandbox != nil { // its files have the transaction's own writes
+		var err error
+		if files, err = x.table.FilesFor(ctx, v.Txn, &live.Need{}, read); err != nil {
+			return 0, err
+		}
+	}
 	then := *v.Txn // the read has the names of the newer definition
 	then.ReadVersion = old.ReadVersion
 	before, err := x.table.FilesFor(ctx, &then, &live.Need{}, read)

@@ -42,6 +42,18 @@ var overwriteRoutes = map[string]overwriteRoute{
 		_, err := table.Overwrite(t.Context(), o, rows)
 		return err
 	},
+	"transaction": overwriteIn(deltaskip.ChangeOptions{}),
+	"sandbox":     overwriteIn(deltaskip.ChangeOptions{OwnVersion: true}),
+}
+
+func overwriteIn(options deltaskip.ChangeOptions) overwriteRoute {
+	return func(t *testing.T, table *deltaskip.Table, o deltaskip.OverwriteOptions, rows stream) error {
+		_, err := table.TransactWith(t.Context(), options, func(tx *deltaskip.Tx) error {
+			_, err := tx.Overwrite(t.Context(), o, rows)
+			return err
+		})
+		return err
+	}
 }
 
 // A rival changes a table and a model of it.
@@ -109,6 +121,7 @@ func TestOverwriteFailsExactlyIfItsRowsHaveChanged(t *testing.T) {
 		if confirms {
 			o.Confirm = func(deltaskip.ChangeResult) error { return nil }
 		}
+		route := rapid.SampledFrom(slices.Sorted(maps.Keys(overwriteRoutes))).Draw(r, "route")
 		earlier := drawMoves.Draw(r, "earlier")
 		inStream := drawMoves.Draw(r, "stream")
 		atCommit := drawMoves.Draw(r, "commit")
@@ -132,7 +145,17 @@ func TestOverwriteFailsExactlyIfItsRowsHaveChanged(t *testing.T) {
 		began := inScope()
 		version := other.table.Head().Version
 
-		_, err := table.Overwrite(t.Context(), o, streamOf(t, batchOf(row{100, 1, 0}), func() { other.play(inStream) }))
+		var streamed []row
+		playInStream := sync.OnceFunc(func() {
+			other.play(inStream)
+			streamed = inScope()
+		})
+		err := overwriteRoutes[route](t, table, o, func(yield func(arrow.RecordBatch, error) bool) {
+			streamOf(t, batchOf(row{100, 1, 0}), playInStream)(yield)
+		})
+		if !confirms && !slices.Equal(began, streamed) && slices.Equal(began, inScope()) {
+			return // the rival has undone its change, so both outcomes are right
+		}
 		mustFail := !confirms && !slices.Equal(began, inScope())
 		if other.table.Head().Version > version {
 			seen[mustFail]++
@@ -309,4 +332,83 @@ func TestOverwriteInATransactionScansAgain(t *testing.T) {
 		t.Errorf("%+v, %v", result, err)
 	}
 	wantRows(t, store, table, row{1, 1, 1}, row{2, 2, 2})
+}
+
+// The rival appends a row to partition 1 before the first commit. Invariants 8 and 12.
+func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
+	ctx := t.Context()
+	old, rivals, own := row{1, 1, 1}, row{2, 1, 2}, row{7, 2, 7}
+	type options = deltaskip.OverwriteOptions
+	accept := func(deltaskip.ChangeResult) error { return nil }
+	count := func(tx *deltaskip.Tx) error {
+		_, err := tx.Count(ctx, deltaskip.Query{})
+		return err
+	}
+	clear1 := func(tx *deltaskip.Tx) error { // it conflicts with the rival, and shows the function no row
+		_, err := tx.Overwrite(ctx, options{Where: "k = 1", Confirm: accept}, streamOf(t))
+		return err
+	}
+	clearAndAppend := func(tx *deltaskip.Tx) error {
+		return errors.Join(clear1(tx), tx.Append(ctx, batchOf(row{8, 2, 8})))
+	}
+	countOnce := func() func(*deltaskip.Tx) error {
+		var once sync.Once
+		return func(tx *deltaskip.Tx) (err error) {
+			once.Do(func() { err = count(tx) })
+			return err
+		}
+	}
+	const changed, exhausted = "have changed rows", "no longer has rows"
+	for _, ownVersion := range []bool{false, true} {
+		for name, c := range map[string]struct {
+			before  func(*deltaskip.Tx) error
+			o       options
+			oneShot bool
+			refusal string
+		}{
+			"blind":                    {refusal: changed},
+			"only the first run reads": {before: countOnce(), refusal: changed},
+			"confirmed":                {o: options{Confirm: accept}},
+			"after a count":            {before: count},
+			"after its own writes":     {before: clearAndAppend, o: options{Where: "k = 2"}},
+			"exhausted":                {oneShot: true, refusal: exhausted},
+			"exhausted, and confirmed": {o: options{Confirm: accept}, oneShot: true, refusal: exhausted},
+			"exhausted, by partitions": {
+				before: clear1, o: options{Partitions: true}, oneShot: true, refusal: exhausted,
+			},
+		} {
+			store := &storetest.Mem{}
+			d := definition.Options{PartitionBy: []string{"k"}}
+			other := create(t, store, d)
+			appendRows(t, other, old)
+			table := create(t, beforeCommit(store, func() { appendRows(t, other, rivals) }), d)
+			runs := 0
+			o := deltaskip.ChangeOptions{OwnVersion: ownVersion}
+			_, err := table.TransactWith(ctx, o, func(tx *deltaskip.Tx) (err error) {
+				runs++
+				rows := streamOf(t, batchOf(own))
+				if c.oneShot && runs > 1 {
+					rows = streamOf(t)
+				}
+				if c.before != nil {
+					err = c.before(tx)
+				}
+				if err == nil {
+					_, err = tx.Overwrite(ctx, c.o, rows)
+				}
+				return err
+			})
+			refused := errors.Is(err, deltaskip.ErrConflict) && strings.Contains(err.Error(), c.refusal)
+			if runs != 2 || c.refusal == "" && err != nil || c.refusal != "" && !refused {
+				t.Errorf("%s: %d runs, %v", name, runs, err)
+			}
+			if c.refusal == "" {
+				wantRows(t, store, table, own)
+			} else {
+				wantRows(t, store, other, old, rivals)
+			}
+			table.Close()
+			checkFiles(t, store)
+		}
+	}
 }

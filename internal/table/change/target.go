@@ -17,6 +17,8 @@ type Target struct {
 	reservations *reservations // of the table's queue; nil if there is no queue
 	budget       *retry.Budget // of the call or the group; nil means that the change begins its own
 	proofs       *proofs       // of the call; nil means that the change begins its own
+
+	overwrites *overwriteGuard // nil unless the change is a transaction as a whole
 }
 
 // On returns the target for changes that each commit by themselves.

@@ -21,7 +21,15 @@ func Transact(ctx context.Context, t *live.Table, o Options, f func(*Sandbox) er
 	if len(o.Args) > 0 {
 		return Result{}, errNoPredicate
 	}
-	return newExecution(On(t), o).transact(ctx, nil, f)
+	x := newExecution(On(t), o)
+	x.overwrites = &overwriteGuard{}
+	return x.transact(ctx, nil, func(s *Sandbox) error {
+		err := f(s)
+		s.changing.Lock() // another goroutine may still be overwriting
+		defer s.changing.Unlock()
+		x.overwrites.endRun(&s.txn)
+		return err
+	})
 }
 
 // transact is [Transact]. first is a sandbox of x in which f has run already, or nil.

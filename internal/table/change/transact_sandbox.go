@@ -76,10 +76,21 @@ func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Opt
 
 // Begin records reads, and returns the files of the sandbox that they may match.
 func (s *Sandbox) Begin(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []File, error) {
-	return s.begin(ctx, nil, reads)
+	return s.read(ctx, nil, reads...)
 }
 
-// begin is Begin for a caller with a need, which may be nil.
+// read is Begin for a caller with a need, which may be nil.
+func (s *Sandbox) read(
+	ctx context.Context, need *live.Need, reads ...conflict.Read,
+) (*conflict.Transaction, []File, error) {
+	txn, files, err := s.begin(ctx, need, reads)
+	if err == nil && len(reads) > 0 {
+		s.x.overwrites.hasRead.Store(true)
+	}
+	return txn, files, err
+}
+
+// begin is like read, for the search of a change.
 func (s *Sandbox) begin(
 	ctx context.Context, need *live.Need, reads []conflict.Read,
 ) (*conflict.Transaction, []File, error) {

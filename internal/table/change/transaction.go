@@ -32,6 +32,8 @@ type transaction struct {
 	caller    context.Context // has the values for its events, also while a bundle works for it
 	proofs    proofs          // of all runs
 
+	overwrites overwriteGuard
+
 	// While the call is in the queue, only bundles change these.
 	now       txState
 	tx        *Tx                   // the run that the state is about, which has ended
@@ -223,6 +225,7 @@ func (t *transaction) commitAlone(ctx context.Context) (Result, error) {
 func (t *transaction) target() Target {
 	target := t.queue.target.within(t.budget)
 	target.proofs = &t.proofs
+	target.overwrites = &t.overwrites
 	return target
 }
 

@@ -55,7 +55,10 @@ var errOwnCalls = errors.New("the transaction keeps conflicting, and its functio
 
 // run calls the function.
 func (t *transaction) run(tx *Tx) {
-	defer tx.close()
+	defer func() {
+		tx.close()
+		t.overwrites.endRun(tx.version())
+	}()
 	if t.ownCalls == maxOwnCalls {
 		tx.refusal = errOwnCalls
 		return

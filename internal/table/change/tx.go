@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -38,10 +39,15 @@ type Tx struct {
 // Version returns the version that the transaction reads.
 func (tx *Tx) Version() live.Version {
 	_ = tx.poll(context.Background(), nil) // an error ends the transaction
+	return live.VersionOf(tx.version())
+}
+
+// version is like Version, for callers that have polled.
+func (tx *Tx) version() *conflict.Transaction {
 	if tx.snapshot == nil {
-		return tx.sandbox.Version()
+		return &tx.sandbox.txn
 	}
-	return live.VersionOf(tx.snapshot.Txn)
+	return tx.snapshot.Txn
 }
 
 // options returns those options of the transaction that apply to each of its writes.

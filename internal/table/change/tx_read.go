@@ -102,6 +102,7 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 		return err
 	})
 	if err == nil {
+		tx.t.overwrites.hasRead.Store(true)
 		return r, nil
 	} else if !needsFiles(err) {
 		return reply{}, err
@@ -113,7 +114,7 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 	v := scan.At(tx.t.state, s.Version())
 	v.FileCount = nil
 	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
-		_, files, err := s.begin(ctx, &live.Need{}, []conflict.Read{{Expr: where}})
+		_, files, err := s.read(ctx, &live.Need{}, conflict.Read{Expr: where})
 		return files, err
 	}
 	return reply{files: &v}, nil

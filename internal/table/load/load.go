@@ -31,8 +31,9 @@ type Load struct {
 	Table  func(*action.Protocol, *action.Metadata) (*datafile.Table, error)
 	Report func(error) // is told if files can't be deleted
 
-	Files        // the result of WriteFor
-	failed error // why Batches, which can be read only once, weren't written
+	Files         // the result of WriteFor
+	SawRows bool  // some batch had rows, even if they weren't written
+	failed  error // why Batches, which can be read only once, weren't written
 }
 
 // Files are the data files of a load, for one definition of the table.
@@ -134,6 +135,7 @@ func (l *Load) write(ctx context.Context, f *Files, batches iter.Seq2[arrow.Reco
 		if err := datafile.CheckBatch(batch); err != nil {
 			return err
 		}
+		l.SawRows = l.SawRows || batch.NumRows() > 0
 		if s := batch.Schema(); last == nil || s != last && !s.Equal(last) {
 			last = s
 			grew, err := l.admit(f, s)

@@ -98,7 +98,8 @@ var routes = []struct {
 	}},
 	{"overwrite in a transaction", func(c call) (result, error) {
 		return c.transact(func(tx *deltaskip.Tx) (result, error) {
-			return tx.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where}, noRows)
+			acceptAll := func(result) error { return nil }
+			return tx.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where, Confirm: acceptAll}, noRows)
 		})
 	}},
 	{"compact, then delete", func(c call) (result, error) {

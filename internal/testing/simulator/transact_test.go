@@ -150,6 +150,10 @@ func (w *writer) scanning(p *planner, forgets bool) statement {
 			} = tx
 			if forgets {
 				table, q.Version = w.table, new(tx.Version())
+				// Without any read, an overwrite would fail after a conflict, before the bug is found.
+				if _, err := tx.Count(ctx, deltaskip.Where("false")); err != nil {
+					return err
+				}
 			}
 			if counts {
 				n, err := table.Count(ctx, q)
