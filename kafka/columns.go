@@ -61,7 +61,7 @@ func (s *Sink) messageSchema(columns []arrow.Field) *arrow.Schema {
 		if s.hasKeys() || indexOf(own, f.Name) >= 0 {
 			fields[i].Nullable = true
 		}
-		if s.config.Format == Debezium && f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 {
+		if s.config.Format == Debezium && hasDefault(f) {
 			fields[i].Metadata = arrow.Metadata{} // the source has applied its own default
 		}
 	}

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/datafile"
 )
 
 // commit commits a batch with its offsets, and then its dead letters.
@@ -62,15 +65,16 @@ func (a *attempt) write(ctx context.Context, b *batch, txns []deltaskip.Action) 
 		_, err = a.table.AppendWith(ctx, deltaskip.AppendOptions{Actions: txns}, rows)
 		return err
 	}
+	// A message is a whole row, so the rows get every column that the attempt knows. EraseMissing would also erase a
+	// column that is newer than the attempt. Without it, the table refuses that, and the next attempt decodes it.
+	rows = a.withDefaults(rows)
+	defer rows.Release()
 	o := deltaskip.UpsertOptions{
 		Keys:      a.config.Keys,
 		Actions:   txns,
 		OrderBy:   orderColumn,
 		Deleted:   deletedColumn,
 		Unchanged: unchangedColumn,
-		// A message is a whole row, so a column that it lacks gets NULL or its default. That doesn't hold for a column
-		// that is newer than the attempt. The table then refuses to erase it, and the next attempt decodes it.
-		EraseMissing: a.lacksDefault(rows),
 	}
 	if a.mirror.hasPositions {
 		o.OrderBy = positionColumn
@@ -83,12 +87,51 @@ func (a *attempt) write(ctx context.Context, b *batch, txns []deltaskip.Action) 
 	return err
 }
 
-// lacksDefault reports whether rows leave out a column, so that the table computes its default.
-func (a *attempt) lacksDefault(rows arrow.RecordBatch) bool {
-	return slices.ContainsFunc(a.columns, func(f arrow.Field) bool {
-		return f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 && !rows.Schema().HasField(f.Name)
-	})
+// withDefaults adds the columns that rows leave out because they have a default. If a default can't be computed, it
+// adds none, and the table reports the cause for the rows that need one. The caller releases the result.
+func (a *attempt) withDefaults(rows arrow.RecordBatch) arrow.RecordBatch {
+	fields := rows.Schema().Fields()
+	columns := slices.Clone(rows.Columns())
+	isLeftOut := func(f arrow.Field) bool {
+		isKey := slices.ContainsFunc(a.config.Keys, func(key string) bool { return strings.EqualFold(key, f.Name) })
+		return hasDefault(f) && !isKey && !rows.Schema().HasField(f.Name)
+	}
+	if slices.ContainsFunc(a.columns, isLeftOut) {
+		if draft, err := a.draftDefaults(rows); err == nil {
+			defer draft.Release()
+			for i, f := range draft.Schema().Fields() {
+				if isLeftOut(f) {
+					fields = append(fields, f)
+					columns = append(columns, draft.Column(i))
+				}
+			}
+		}
+	}
+	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, rows.NumRows())
 }
+
+// draftDefaults returns a batch as long as rows, with the defaults of the columns that rows lack. The caller releases
+// the result.
+func (a *attempt) draftDefaults(rows arrow.RecordBatch) (arrow.RecordBatch, error) {
+	table, err := datafile.NewTableWith(a.head.Protocol, a.head.Metadata, datafile.TableOptions{})
+	if err != nil {
+		return nil, err
+	}
+	// Pass the columns that have a default and are given, because computing their defaults may fail.
+	var fields []arrow.Field
+	var columns []arrow.Array
+	for _, f := range a.columns {
+		if found := rows.Schema().FieldIndices(f.Name); hasDefault(f) && len(found) > 0 {
+			fields = append(fields, rows.Schema().Field(found[0]))
+			columns = append(columns, rows.Column(found[0]))
+		}
+	}
+	given := array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, rows.NumRows())
+	defer given.Release()
+	return table.Draft(given, nil)
+}
+
+func hasDefault(f arrow.Field) bool { return f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 }
 
 // checkPartitionValues warns if no row of a batch has a value in a partition column.
 func (a *attempt) checkPartitionValues(rows arrow.RecordBatch, extras []extra) {

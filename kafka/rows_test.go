@@ -427,6 +427,31 @@ func TestAMessageFillsAColumnThatIsAddedBeforeItsCommit(t *testing.T) {
 	r.NewFields = kafka.Ignore
 	r.send(`{"id":1,"v":"a"}`)
 	r.drain()
+	addSiteDuringNextCommit(t, r)
+	r.send(`{"id":1,"v":"b","site":"new"}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"v":"b","site":"new"}`)
+}
+
+// The message resets d to its default, and must not erase the new column with it.
+func TestADefaultErasesNoColumnThatIsAddedBeforeTheCommit(t *testing.T) {
+	r := newRig(t, 1)
+	r.Keys = []string{"id"}
+	fields := columns("id bigint, v string, d string").Fields()
+	fields[2].Metadata = arrow.MetadataFrom(map[string]string{"CURRENT_DEFAULT": "'none'"})
+	r.Schema = arrow.NewSchema(fields, nil)
+	r.Properties = map[string]string{"delta.feature.allowColumnDefaults": "supported"}
+	r.NewFields = kafka.Ignore
+	r.send(`{"id":1,"v":"a","d":"x"}`)
+	r.drain()
+	addSiteDuringNextCommit(t, r)
+	r.send(`{"id":1,"v":"b","site":"new"}`)
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":1,"v":"b","d":"none","site":"new"}`)
+}
+
+// addSiteDuringNextCommit lets another writer add the column site, and fill it in row 1, while the sink writes a file.
+func addSiteDuringNextCommit(t *testing.T, r *rig) {
 	other := open(t, r.table)
 	var backfill sync.Once
 	r.Table = storetest.Faulty(r.table, func(c storetest.Call) storetest.Fault {
@@ -441,9 +466,6 @@ func TestAMessageFillsAColumnThatIsAddedBeforeItsCommit(t *testing.T) {
 		}
 		return nil
 	})
-	r.send(`{"id":1,"v":"b","site":"new"}`)
-	r.drain()
-	expect(t, rowsOf(t, r.table), `{"id":1,"v":"b","site":"new"}`)
 }
 
 func TestIntervalBelowThatOfTheTable(t *testing.T) {
