@@ -183,9 +183,12 @@ func TestUpsertErasesOnlyWhatItIsTold(t *testing.T) {
 		"pairs.jsonl": "m.value.b",
 	} {
 		for _, flag := range []string{"", "--ignore-extra", "--dry-run"} {
-			s.run("upsert t --key id --partial "+input+" "+flag, exitError, "the input lacks "+lost, "--partial=false")
+			s.run("upsert t --key id --partial "+input+" "+flag, exitError, "the input lacks "+lost+", and the row to "+
+				"be replaced has a value in it: --partial keeps only whole columns, so add the field, with null to "+
+				"erase the value")
 		}
 	}
+	s.run("upsert t --key id struct.jsonl", exitError, "the input lacks s.b", "--partial=false")
 	s.run("upsert t --key id harmless.jsonl", exitDone, "inserted 1 row, updated 1")
 	s.run("upsert t --key id nulls.jsonl", exitError, "row 1", "the input lacks m", "add --partial to keep")
 	s.run("upsert t --key id nulls.jsonl --partial", exitDone)

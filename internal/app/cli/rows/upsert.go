@@ -3,6 +3,7 @@ package rows
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,7 +40,8 @@ memory, up to the limit MaxUpsertBytes. Allow four to five times their uncompres
 plus 400 bytes a row.
 
 If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
-the values of such columns, add --partial. To erase the values, add --partial=false.`,
+the values of such columns, add --partial. To erase the values, add --partial=false. To erase only
+one field, give it the value null in the input.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
@@ -108,11 +110,25 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	f.o.Progress = l.input.bar.Files
 	done, err := l.table.UpsertWith(ctx, f.o, batch)
 	if err != nil {
-		return l.explain(err, 0)
+		return f.explain(l, err)
 	}
 	l.out.countUpsert(done)
 	l.committed(ctx, done.Committed)
 	return nil
+}
+
+// explain is like [load.explain]. With --partial, it doesn't advise --partial=false for a missing field, because that
+// would also erase the columns that the user wants to keep.
+func (f *upsertFlags) explain(l *load, err error) error {
+	if bad, ok := errors.AsType[*live.RowError](err); ok && f.o.Partial {
+		if problem, _, isField := strings.Cut(bad.Reason, "Partial keeps only whole columns"); isField {
+			advised := *bad
+			advised.Reason = withPartial.Replace(problem) +
+				"--partial keeps only whole columns, so add the field, with null to erase the value"
+			err = &advised
+		}
+	}
+	return l.explain(err, 0)
 }
 
 // chooseKey uses the declared key if --key is missing: that of the table, or of the table that will be created.
@@ -205,7 +221,7 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		defer trial.Close()
 		done, err := trial.UpsertWith(ctx, f.o, batch)
 		l.out.countUpsert(done)
-		return l.explain(err, 0)
+		return f.explain(l, err)
 	})
 }
 
