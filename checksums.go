@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
 )
@@ -55,12 +56,26 @@ func (t *Table) writeChecksum(ctx context.Context, version int64) error {
 	}
 	head, err := t.checksumHead(ctx, version)
 	if err == nil && head != nil {
-		err = t.log.WriteChecksum(ctx, head)
+		err = t.writeUnlessDropped(ctx, head)
 	}
 	if err != nil {
 		err = errtext.Errorf("deltaskip: the checksum file of version %d: %w", version, err)
 	}
 	return t.sums.refused.Filter(err, t.state.Now())
+}
+
+// writeUnlessDropped writes the checksum file of this table's last commit. That commit may be hours old, as at Close.
+// A table that has taken this one's place would take the file for its own, with the schema in it.
+func (t *Table) writeUnlessDropped(ctx context.Context, head *deltalog.Head) error {
+	if own := t.sums.previous.Load(); own == nil || t.state.Now().Sub(own.at) >= logtail.ConfirmedFor {
+		switch err := t.log.CheckNotReplaced(ctx, head); {
+		case errors.Is(err, deltalog.ErrReplaced):
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+	return t.log.WriteChecksum(ctx, head)
 }
 
 // checksumHead returns the head of a version with its size, or nil if that version gets no checksum file.

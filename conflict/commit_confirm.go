@@ -27,7 +27,7 @@ import (
 
 const (
 	// confirmedFor is how long a confirmation holds after its response.
-	confirmedFor = time.Second
+	confirmedFor = logtail.ConfirmedFor
 	// sharedTrips is for how many of its own round trips a confirmation also serves the transactions that begin later.
 	// One version takes about that many, so a busy committer doesn't read more often than it writes.
 	sharedTrips = 4

@@ -17,6 +17,9 @@ import (
 // SparedAge is the age up to which commits survive any clean-up, even a manual one, if [SparesYoung] holds.
 const SparedAge = time.Minute
 
+// ConfirmedFor is how long a writer relies on a read which has shown that its table wasn't dropped.
+const ConfirmedFor = time.Second
+
 // SparesYoung reports whether clean-ups by a table's own retention spare young commits. An invalid one proves nothing.
 func SparesYoung(properties map[string]string) bool {
 	kept, err := property.LogKept(properties)
