@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -162,7 +163,7 @@ func (g *commitGroup) holds(c *deltalog.Commit) bool {
 // listNext checks the members against the commits after those that are known, which it lists.
 func (g *commitGroup) listNext(ctx context.Context) error {
 	from, start := nextOf(g.members), g.c.now()
-	before, replaced := g.previous(), make(chan error, 1)
+	before, replaced := cmp.Or(g.previous(), g.identity()), make(chan error, 1)
 	go func() { replaced <- g.c.checkNotReplaced(ctx, before) }()
 	files, err := g.list(ctx, from)
 	if err := <-replaced; err != nil {

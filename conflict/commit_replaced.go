@@ -56,6 +56,16 @@ func (g *commitGroup) previous() *deltalog.Head {
 	return g.c.tail.at(txn.tableID(), version)
 }
 
+// identity returns a head that stands for the members' table by its id alone, or nil if the tail has that table.
+// A transaction that was filled in by hand has no commit to compare, and would take any log for its own.
+func (g *commitGroup) identity() *deltalog.Head {
+	txn := g.members[0].candidate.txn
+	if txn.head != nil || g.table == "" || g.c.arbiter != nil || g.c.tail.history().table == g.table {
+		return nil
+	}
+	return &deltalog.Head{Metadata: txn.Metadata}
+}
+
 // checkNotReplaced returns an error if the log no longer continues a known version: another table has taken the place
 // of the one that was read, and a transaction must not go on there. It compares nothing if the version is nil.
 func (c *Committer) checkNotReplaced(ctx context.Context, known *deltalog.Head) error {
