@@ -82,7 +82,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	}
 	now := clock(o.Now)
 	c := &logCleaner{
-		store: log.Guarded(), o: o, now: now, upTo: math.MaxInt64,
+		store: log.Guarded(), log: log, head: head, o: o, now: now, upTo: math.MaxInt64,
 		done: done, found: &done.Findings, refused: &refusals{}, hint: &hintReading{},
 	}
 	if o.Keep != nil {
@@ -92,7 +92,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	if latest := now.Add(-minAge); c.cutoff.After(latest) {
 		c.cutoff = latest
 	}
-	if err := c.refused.after(c.clean(ctx, log, head)); err != nil {
+	if err := c.refused.after(c.clean(ctx)); err != nil {
 		return done, errtext.Errorf("maintenance: cleaning the log: %w", err)
 	}
 	return done, nil
@@ -106,6 +106,8 @@ func cleansLog(m *action.Metadata) bool {
 // A logCleaner cleans the log of one table once.
 type logCleaner struct {
 	store  logstore.Store
+	log    *deltalog.Log
+	head   *deltalog.Head // the newest version when the clean-up began
 	o      LogOptions
 	now    time.Time
 	cutoff time.Time // the version that was the newest at this time is the oldest one to keep
@@ -121,23 +123,23 @@ type logCleaner struct {
 	upTo int64 // this version is kept even if it has expired
 }
 
-func (c *logCleaner) clean(ctx context.Context, log *deltalog.Log, head *deltalog.Head) error {
-	oldest, err := c.newestAtCutoff(ctx, head.Metadata)
+func (c *logCleaner) clean(ctx context.Context) error {
+	oldest, err := c.newestAtCutoff(ctx, c.head.Metadata)
 	oldest = min(oldest, c.upTo)
 	hasClassic := false
 	if err == nil && oldest > 0 {
-		c.done.Oldest, hasClassic, err = c.checkpointFor(ctx, log, oldest)
+		c.done.Oldest, hasClassic, err = c.checkpointFor(ctx, c.log, oldest)
 		if isCleanedUp(err) { // another process is further
 			return nil
 		}
 	}
-	protected, invalid := protectedBefore(head)
+	protected, invalid := protectedBefore(c.head)
 	if c.done.Oldest < protected || invalid != nil {
 		c.done.Oldest = 0
 		return errors.Join(err, invalid)
 	}
 	if err == nil && c.done.Oldest > 0 && !hasClassic && !c.o.DryRun {
-		err = c.addClassic(ctx, log, c.done.Oldest, head.Metadata)
+		err = c.addClassic(ctx, c.log, c.done.Oldest, c.head.Metadata)
 		if isCleanedUp(err) { // another process is further
 			return nil
 		}
@@ -305,6 +307,10 @@ func (c *logCleaner) deleteBefore(ctx context.Context, base int64, chosen func(l
 	flush := func() error {
 		if len(bases)+len(others) == 0 {
 			return ctx.Err()
+		}
+		// The files were listed after the checkpoint was chosen, so they may be those of a new table.
+		if err := c.log.CheckNotReplaced(ctx, c.head); err != nil {
+			return err
 		}
 		if err := c.dropStaleHint(ctx, 0, base); err != nil {
 			return err

@@ -11,11 +11,11 @@ import (
 func TestRequestsForAHealthyTable(t *testing.T) {
 	type limits = map[string]int64 // deletions are free
 	for script, limits := range map[string]limits{
-		"copy commit | commit copy commit":                    {"checkpoint": 9, "log": 17, "tidy": 57, "vacuum": 19},
+		"copy commit | commit copy commit":                    {"checkpoint": 9, "log": 18, "tidy": 58, "vacuum": 19},
 		"sum commit sum | commit sum":                         {"checkpoint": 12, "log": 13, "tidy": 38, "vacuum": 23},
-		"sum copy commit sum | commit sum copy commit sum":    {"checkpoint": 10, "log": 13, "tidy": 55, "vacuum": 21},
-		"sum commit copy commit sum | commit copy commit sum": {"checkpoint": 12, "log": 22, "tidy": 72, "vacuum": 25},
-		"sum copy | restate commit commit commit commit sum":  {"checkpoint": 14, "log": 17, "tidy": 71, "vacuum": 27},
+		"sum copy commit sum | commit sum copy commit sum":    {"checkpoint": 10, "log": 14, "tidy": 56, "vacuum": 21},
+		"sum commit copy commit sum | commit copy commit sum": {"checkpoint": 12, "log": 23, "tidy": 73, "vacuum": 25},
+		"sum copy | restate commit commit commit commit sum":  {"checkpoint": 14, "log": 18, "tidy": 72, "vacuum": 27},
 	} {
 		for step, limit := range limits {
 			table, _ := partlyExpired(t, script)

@@ -164,7 +164,7 @@ func (r *round) run(ctx context.Context) error {
 
 func (r *round) cleaner(cutoff time.Time) *logCleaner {
 	return &logCleaner{
-		store: r.store, now: r.now, cutoff: cutoff, upTo: r.head.Version,
+		store: r.store, log: r.log, head: r.head, now: r.now, cutoff: cutoff, upTo: r.head.Version,
 		done: &r.cleaned, found: &r.found, refused: &r.refused, hint: &r.hint,
 	}
 }
@@ -175,7 +175,7 @@ func (r *round) cleanLog(ctx context.Context) error {
 	}
 	c := r.cleaner(r.logCutoff)
 	c.upTo = r.caller.keeping(r.tidied) // later commits name files that have yet to be deleted
-	return c.clean(ctx, r.log, r.head)
+	return c.clean(ctx)
 }
 
 // deleteExpired deletes what only the versions before the last expired checkpoint need.
