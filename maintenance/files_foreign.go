@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -19,9 +20,7 @@ import (
 // they may be change data under an unusual name, or a checkpoint may have lost them.
 //
 // Files with the table's own names cause no search, because failed writers leave such files in healthy tables. That
-// changes if no checksum file confirms the checkpoint, or if a live file is missing from the folder, because its path
-// in the checkpoint may be damaged. It also changes after an incomplete walk, which may have missed the one file that
-// would have caused a search.
+// changes if the checkpoint is in doubt: see [Unused.trustsCheckpoint].
 //
 // With vectors, it also searches for all files of deletion vectors. A checkpoint that has lost a vector still has the
 // right number and size of files, and a tombstone accounts for only one of a file's vectors.
@@ -30,7 +29,10 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	unexplained := map[string]bool{} // by folded name
 	sought := map[string]time.Time{} // when they were written
 	earliest := g.cutoff
-	trustsCheckpoint := !g.found.Unverified && g.needed.unseen == 0 && u.unlisted == nil
+	trustsCheckpoint, err := u.trustsCheckpoint(ctx)
+	if err != nil {
+		return err
+	}
 	for _, e := range u.Files {
 		folded := filename.Fold(e.Name)
 		always := vectors && path.Ext(folded) == ".bin"
@@ -94,6 +96,30 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		return g.needed.has(e.Name) || len(lost.files) > 0 && !g.removed.has(e.Name)
 	})
 	return nil
+}
+
+// trustsCheckpoint reports whether nothing suggests that the checkpoint has lost one of the files. It is in doubt
+//
+//   - if no checksum file confirms it;
+//   - if a live file is missing from the folder, because its path in the checkpoint may be damaged;
+//   - after an incomplete walk, which may have missed the one file that would have caused a search;
+//   - if any checkpoint lacks a checksum file, because later sums may have been counted from it.
+func (u *Unused) trustsCheckpoint(ctx context.Context) (bool, error) {
+	g := u.garbage
+	if g.found.Unverified || g.needed.unseen > 0 || u.unlisted != nil {
+		return false, nil
+	}
+	if !slices.ContainsFunc(u.Files, func(e logstore.Entry) bool { return !g.removed.has(e.Name) }) {
+		return true, nil // tombstones account for all files, which spares the listing
+	}
+	var log olderLog
+	for e, f := range (&logCleaner{store: g.store}).logFiles(ctx) {
+		if f.err != nil {
+			return false, f.err
+		}
+		log.add(e, f.logFile)
+	}
+	return !slices.ContainsFunc(log.checkpoints, func(c listedCheckpoint) bool { return !c.hasChecksum }), nil
 }
 
 // firstCheckpoint returns the oldest checkpoint of a log that has been cleaned, or nil. It is the only record of the

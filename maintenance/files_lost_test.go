@@ -91,6 +91,24 @@ func TestVacuumKeepsWhatItsCommitsHaveAdded(t *testing.T) {
 	}
 }
 
+// A writer has counted the files of a wrong checkpoint, so its checksum file confirms the copies of that checkpoint.
+func TestVacuumKeepsALostFileThatAChecksumFileDenies(t *testing.T) {
+	table := newTable(t, nil)
+	lost := filename.New("t", "", 0)
+	table.commit(table.written(lost))
+	table.lossyCheckpoint(t, lost, "")
+	table.play(t, "commit lowSum copy")
+	table.expireAll()
+	table.play(t, "lowSum")
+	for version := range len(table.versions) { // a missing file would cause a search by itself
+		table.put(fmt.Sprint("f", version))
+	}
+	if u := table.vacuum(t); !errors.Is(u.Warning, maintenance.ErrInconsistent) || u.Unverified {
+		t.Errorf("the warning is %v; unverified: %t", u.Warning, u.Unverified)
+	}
+	table.expect(true, lost)
+}
+
 func TestVacuumKeepsAFileThatOnlyAnOlderCheckpointHas(t *testing.T) {
 	table := newTable(t, nil)
 	own := filename.New("t", "", 0)
