@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
@@ -296,7 +295,7 @@ var (
 // random prefix. A copy in another directory is somebody's backup.
 func isPrefixedFile(m *action.Metadata, name string) bool {
 	match := prefixedFile.FindStringSubmatch(name)
-	return match != nil && len(match[1]) <= max(usualPrefix, len(deletionvector.PrefixFor(m)))
+	return match != nil && (match[1] == "" || isRandomPrefix(m, match[1]))
 }
 
 // isOwn reports whether a file provably belongs to the table: its log has removed the file, or the file was written for

@@ -140,9 +140,11 @@ func TestFilesThatResembleThoseOfTheTable(t *testing.T) {
 		const id = "0f8fad5b-d9cb-469f-a165-70867728950e"
 		own := []string{
 			"_change_data/p=1/cdc-00000-" + id + ".c000.snappy.parquet",
-			"deletion_vector_" + id + ".bin", "x7/deletion_vector_" + id + ".bin",
+			"deletion_vector_" + id + ".bin",
 		}
-		foreign := []string{"_change_data/notes.txt", "backup/deletion_vector_" + id + ".bin"}
+		foreign := []string{ // this table has no random prefixes
+			"_change_data/notes.txt", "backup/deletion_vector_" + id + ".bin", "v1/deletion_vector_" + id + ".bin",
+		}
 		s := newShop(t)
 		for _, name := range slices.Concat(own, foreign) {
 			if err := s.Store().Put(t.Context(), name, nil); err != nil {
