@@ -40,7 +40,8 @@ const (
 	TrustSpark
 )
 
-// ErrSpark matches the error of a transaction that was rejected because of [RefuseSpark]. Nothing was written.
+// ErrSpark matches the error of a transaction that was rejected because of [RefuseSpark]. Nothing was written,
+// unless the error also matches [ErrOutcomeUnknown]: the transaction had been offered for a shared version by then.
 var ErrSpark = errors.New("this store lets Delta on Spark overwrite the commits of other writers")
 
 // SparkSeen reports that open-source Delta on Spark has committed to the table lately, in a store where it may

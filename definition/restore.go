@@ -14,7 +14,8 @@ import (
 
 // Restore takes over the schema, the properties and the clustering columns of an earlier version. What records the
 // table's past stays: the protocol, the ids that columns have had, the values that identity columns have had, and
-// since when commits have timestamps. The caller adds the files, and the parameters and metrics of the operation.
+// since when commits have timestamps. So does the trust in Spark, which is about today's writers. The caller adds the
+// files, and the parameters and metrics of the operation.
 func (d *Draft) Restore(then *deltalog.Head) error {
 	now, m := d.txn.Metadata, copyOf(then.Metadata)
 	m.ID, d.metadata = now.ID, m
@@ -27,6 +28,7 @@ func (d *Draft) Restore(then *deltalog.Head) error {
 	}
 	takeProperties(m, now, protectedBefore)
 	takeProperties(m, now, catalogTableID)
+	takeProperties(m, now, property.TrustSpark)
 	if d.inCatalog() {
 		takeProperties(m, now, inCommitTimestamps)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 const (
@@ -159,4 +160,21 @@ func TestALargeCommitBySparkCounts(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// The trust is about today's writers. An old version can neither give it nor take it.
+func TestARestoreKeepsTheTrustInSpark(t *testing.T) {
+	for then, now := range map[string]string{"true": "false", "false": "true"} {
+		w := &world{files: &storetest.Mem{}, overwritten: true, properties: map[string]string{trustSpark: then}}
+		w.create(1, 2)
+		table := must(deltaskip.Open(ctx, w.connect(), quiet))
+		defer table.Close()
+		must(table.SetProperties(ctx, map[string]string{trustSpark: now}))
+		w.commitAs(spark)
+		_, err := table.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(1))})
+		trust := table.Head().Metadata.Configuration[trustSpark]
+		if trust != now || errors.Is(err, conflict.ErrSpark) != (now == "false") || now == "true" && err != nil {
+			t.Errorf("with the trust %s: the restore returned %v, and the trust is %s", now, err, trust)
+		}
+	}
 }
