@@ -150,16 +150,16 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 	if err != nil {
 		return nil, err
 	}
-	if err := checkFieldsKept(old, updated, changed.Schema()); err != nil {
+	if err := CheckFieldsKept(old, updated, changed.Schema()); err != nil {
 		updated.Release()
 		return nil, err
 	}
 	return updated, nil
 }
 
-// checkFieldsKept returns an error if an update erases a value in a field that its function has left out of a struct.
+// CheckFieldsKept returns an error if an update erases a value in a field that its function has left out of a struct.
 // given is the schema of the function's result. Columns that it leaves out keep their values.
-func checkFieldsKept(old, updated arrow.RecordBatch, given *arrow.Schema) error {
+func CheckFieldsKept(old, updated arrow.RecordBatch, given *arrow.Schema) error {
 	for _, g := range gapsAmong(old.Schema(), given, "") {
 		for row := 0; g.below != nil && row < int(old.NumRows()); row++ {
 			path := g.lost(value{old.Column(g.position), row}, value{updated.Column(g.position), row})

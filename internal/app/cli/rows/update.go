@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/fielduse"
@@ -264,9 +263,6 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 		if err == nil {
 			err = u.check(rules, old)
 		}
-		if err == nil {
-			err = u.checkFieldsKept(ctx, old)
-		}
 		if err != nil {
 			return planned, err
 		}
@@ -282,59 +278,11 @@ func (u *updating) check(rules *datafile.Table, old arrow.RecordBatch) error {
 	}
 	defer changed.Release()
 	updated, err := rules.Updated(old, changed, nil)
-	if err == nil {
-		updated.Release()
-	}
-	return err
-}
-
-// checkFieldsKept returns an error if rows would lose a value in a field that a new value lacks. Only an update checks
-// that, so it updates a copy of the affected columns in memory.
-func (u *updating) checkFieldsKept(ctx context.Context, old arrow.RecordBatch) error {
-	var names []string
-	for _, f := range u.values.Schema().Fields() {
-		stored, _ := old.Schema().FieldsByName(f.Name)
-		if len(stored) > 0 && countFields(f.Type) < countFields(stored[0].Type) {
-			names = append(names, f.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	before := columnsOf(old, names)
-	defer before.Release()
-	after := columnsOf(u.values, names)
-	defer after.Release()
-	fields := before.Schema().Fields()
-	for i := range fields {
-		fields[i].Metadata = arrow.Metadata{} // a rule may use columns that the copy lacks
-	}
-	d := live.Definition{Properties: map[string]string{"delta.columnMapping.mode": "name"}} // allows all names
-	trial, err := live.Create(ctx, memstore.New(), arrow.NewSchema(fields, nil), d, live.Options{NoMaintenance: true})
 	if err != nil {
 		return err
 	}
-	defer trial.Close()
-	if _, err := trial.Append(ctx, before); err != nil {
-		return err
-	}
-	_, err = trial.Update(ctx, "true", func(rows arrow.RecordBatch) (arrow.RecordBatch, error) {
-		return change.Repeat(after, rows.NumRows())
-	})
-	if loss, ok := errors.AsType[*live.RowError](err); ok {
-		return loss // without the name of the copy's file
-	}
-	return err
-}
-
-// countFields returns the number of fields in a type, at all depths.
-func countFields(t arrow.DataType) (n int) {
-	if nested, ok := t.(arrow.NestedType); ok {
-		for _, f := range nested.Fields() {
-			n += 1 + countFields(f.Type)
-		}
-	}
-	return n
+	defer updated.Release()
+	return change.CheckFieldsKept(old, updated, changed.Schema())
 }
 
 // commit updates the rows. Unless confirmed is nil, it writes nothing if another number of rows matches.
