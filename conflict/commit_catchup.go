@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -163,8 +162,8 @@ func (g *commitGroup) holds(c *deltalog.Commit) bool {
 // listNext checks the members against the commits after those that are known, which it lists.
 func (g *commitGroup) listNext(ctx context.Context) error {
 	from, start := nextOf(g.members), g.c.now()
-	before, replaced := cmp.Or(g.previous(), g.identity()), make(chan error, 1)
-	go func() { replaced <- g.c.checkNotReplaced(ctx, before) }()
+	compare, replaced := g.comparison(), make(chan error, 1)
+	go func() { replaced <- compare(ctx) }()
 	files, err := g.list(ctx, from)
 	if err := <-replaced; err != nil {
 		return err

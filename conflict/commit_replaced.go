@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -56,14 +58,32 @@ func (g *commitGroup) previous() *deltalog.Head {
 	return g.c.tail.at(txn.tableID(), version)
 }
 
-// identity returns a head that stands for the members' table by its id alone, or nil if the tail has that table.
-// A transaction that was filled in by hand has no commit to compare, and would take any log for its own.
-func (g *commitGroup) identity() *deltalog.Head {
-	txn := g.members[0].candidate.txn
-	if txn.head != nil || g.table == "" || g.c.arbiter != nil || g.c.tail.history().table == g.table {
-		return nil
+// comparison returns a function that fails if the log no longer continues the members' table. It may run beside the
+// group's own steps.
+func (g *commitGroup) comparison() func(context.Context) error {
+	before, txn := g.previous(), g.members[0].candidate.txn
+	// Once the tail has the table, the confirmations watch over it.
+	if txn.head == nil && g.table != "" && g.c.arbiter == nil && g.c.tail.history().table != g.table {
+		return func(ctx context.Context) error { return g.c.checkID(ctx, txn.Metadata) }
 	}
-	return &deltalog.Head{Metadata: txn.Metadata}
+	return func(ctx context.Context) error { return g.c.checkNotReplaced(ctx, before) }
+}
+
+// checkID returns an error if the log is that of another table. It is for a transaction that was filled in by hand,
+// which has no commit to compare. A table that is younger than the transaction still has its first commit.
+func (c *Committer) checkID(ctx context.Context, read *action.Metadata) error {
+	data, entry, err := c.log.Guarded().Get(caching.Bypass(ctx), deltalog.CommitName(0), wholeCommit)
+	switch {
+	case errors.Is(err, logstore.ErrNotFound):
+		return nil
+	case err == nil:
+		first, err := deltalog.ParseCommit(0, entry, data)
+		if err == nil && first.Metadata != nil && first.Metadata.ID == read.ID {
+			return nil
+		}
+	}
+	// A later commit may have changed the id, so the newest version decides. It also does if the first can't be read.
+	return c.checkNotReplaced(ctx, &deltalog.Head{Metadata: read})
 }
 
 // checkNotReplaced returns an error if the log no longer continues a known version: another table has taken the place

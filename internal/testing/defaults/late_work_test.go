@@ -90,6 +90,32 @@ func commitByHand(t *testing.T, committer, event string, ids []int64) {
 	}
 }
 
+// Version 0 may be gone, or have an id that a later commit has changed.
+func TestATransactionByHandWithoutTheFirstID(t *testing.T) {
+	for _, isCleanedUp := range []bool{false, true} {
+		w := &world{files: &storetest.Mem{}}
+		w.create(1)
+		log := deltalog.Open(w.files, deltalog.Options{})
+		read := must(log.Head(ctx))
+		renamed := *read.Metadata
+		renamed.ID = "another"
+		if err := w.files.PutIfAbsent(ctx, deltalog.CommitName(2), action.Append(nil, &renamed)); err != nil {
+			t.Fatal(err)
+		}
+		if isCleanedUp {
+			w.cleanUp()
+		}
+		c := must(conflict.NewCommitter(ctx, log, conflict.CommitOptions{}))
+		defer c.Close()
+		_, err := c.Commit(ctx, &conflict.Transaction{
+			ReadVersion: 2, Protocol: read.Protocol, Metadata: &renamed, Actions: []action.Action{fileOf(2)},
+		})
+		if err != nil {
+			t.Errorf("cleaned up: %t: %v", isCleanedUp, err)
+		}
+	}
+}
+
 // A clean-up that has chosen a checkpoint of the old table mustn't delete the versions before it in the new one.
 func TestADropDuringACleanUp(t *testing.T) {
 	expired := maintenance.LogOptions{Now: time.Date(2024, time.March, 1, 0, 0, 0, 0, time.UTC)} // by the clock of Mem
