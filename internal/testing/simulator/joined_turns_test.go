@@ -107,9 +107,9 @@ func (s *joinedService) longestWait(entries []*entry) (longest time.Duration) {
 }
 
 // boundMedian plays several seeds, and bounds the median of their results. A seed doesn't fix the order of goroutines,
-// so a single run may be unlucky.
+// and up to a third of the runs are unlucky. So a verdict of failure takes many seeds.
 func boundMedian(t *testing.T, bound time.Duration, play func(t *testing.T, seed uint64) time.Duration) {
-	const minSeeds, maxSeeds = 3, 11
+	const minSeeds, maxSeeds = 3, 61
 	var results []time.Duration
 	for seed := range uint64(maxSeeds) {
 		synctest.Test(t, func(t *testing.T) { results = append(results, play(t, *seedFlag+seed)) })

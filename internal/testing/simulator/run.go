@@ -366,7 +366,7 @@ func (r *run) committer(
 	a.claims = claims.NewLine(log.Guarded(), a)
 	committerOps.SetOwner(&o, opening.Owner{Line: a.claims})
 	var err error
-	a.committer, err = conflict.NewCommitter(context.WithValue(ctx, inBackground{}, true), log, o)
+	a.committer, err = conflict.NewCommitter(ctx, log, o)
 	return a.committer, err
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/notice"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -121,7 +122,7 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		case strings.HasPrefix(c.Name, claims.Dir):
 			return a.stage.turns.request(a, c)
 		case c.Op == storetest.List:
-			a.epoch.Add(1) // beside a listing, a committer compares a commit, and ignores a failure of that
+			a.epoch.Add(1)
 			a.pause()
 			if a.faulty && a.isDown() {
 				return storetest.Fail(errDown)
@@ -138,20 +139,17 @@ func (a *actor) store(s logstore.Store) logstore.Store {
 		// again, a commit may already be in the winners' cache.
 		case inLog && (a.cached.Load() || a.epoch.Load() > 1):
 		default:
-			return onlyInCalls(a.fileFault(c))
+			return sparingComparisons(a.fileFault(c))
 		}
 		return nil
 	})}
 }
 
-// inBackground marks the context of a committer's own work.
-type inBackground struct{}
-
-// onlyInCalls spares the reads by which a committer confirms the table. They run beside the writer's steps, so their
-// faults would make a run depend on the order of goroutines. The fault may be nil.
-func onlyInCalls(fault storetest.Fault) storetest.Fault {
+// sparingComparisons spares the reads by which a committer confirms the table, which bypass all caches. They run beside
+// the writer's steps, so their faults would make a run depend on the order of goroutines. The fault may be nil.
+func sparingComparisons(fault storetest.Fault) storetest.Fault {
 	return func(ctx context.Context, do func() error) error {
-		if fault == nil || ctx.Value(inBackground{}) != nil {
+		if fault == nil || caching.Bypassed(ctx) {
 			return do()
 		}
 		return fault(ctx, do)
