@@ -45,6 +45,7 @@ func TestCleanUpStopsAtACheckpointThatTheCommitsContradict(t *testing.T) {
 		"a lost file":                          "lose",
 		"a damaged path":                       "flip",
 		"a lost deletion vector":               "mark unmark",
+		"another deletion vector":              "mark shift",
 		"a loss that was copied":               "lose commit copy commit copy",
 		"a loss that a checksum file counted":  "lose" + many + " lowSum copy",
 		"a file that only a checkpoint has":    "copy expire commit lose",
@@ -96,7 +97,9 @@ func TestCleanUpStopsAtARemovedFileThatIsBack(t *testing.T) {
 }
 
 func TestCleanUpComparesTheColumnsButNotTheirSpelling(t *testing.T) {
-	for script, stops := range map[string]bool{"schema": true, "respell": false, "alter copy alter respell": false} {
+	for script, stops := range map[string]bool{
+		"schema": true, "partition": true, "respell": false, "alter copy alter respell": false,
+	} {
 		err := scriptedTable(t, script).cleanExpired(t)
 		if errors.Is(err, deltalog.ErrMismatch) != stops || !stops && err != nil {
 			t.Errorf("%s: %v", script, err)

@@ -79,7 +79,8 @@ func (t *testTable) play(test *testing.T, script string) {
 			err = t.store.Put(ctx, checksumName(version), []byte("{}"))
 		case "brokenSum":
 			t.put(checksumName(version))
-		case "copy", "lose", "loseV2", "swap", "flip", "textOnly", "schema", "respell", "protocol", "unmark":
+		case "copy", "lose", "loseV2", "swap", "flip", "textOnly", "schema", "respell", "protocol", "unmark",
+			"shift", "partition":
 			err = t.foreignCheckpoint(ctx, word)
 		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
 			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
@@ -151,6 +152,8 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 				a.Size++
 			case hit && fault == "unmark":
 				a.DeletionVector = nil
+			case hit && fault == "shift": // another vector of the same file
+				*a.DeletionVector.Offset++
 			case hit && fault == "flip":
 				a.Path = "g0"
 			}
@@ -169,6 +172,8 @@ func (t *testTable) foreignCheckpoint(ctx context.Context, fault string) error {
 		o.Stats = checkpoint.StatsAsJSON
 	case "schema":
 		m.SchemaString = strings.Replace(m.SchemaString, `"id"`, `"ie"`, 1)
+	case "partition":
+		m.PartitionColumns = []string{"id"}
 	case "respell": // no fault
 		m.SchemaString = strings.ReplaceAll(m.SchemaString, `:`, `: `)
 		m.Description = new("")

@@ -253,6 +253,14 @@ func TestUpsertComparesWithWhatTheRowWouldGet(t *testing.T) {
 			options{Deleted: "gone", OrderBy: "at", KeepNewer: true},
 			feed(`[{"id":2,"at":7},{"id":2,"at":4,"gone":true}]`), "d",
 		},
+		"the newer of two deletes is in time": {
+			options{Deleted: "gone", OrderBy: "at", KeepNewer: true},
+			feed(`[{"id":2,"at":7},{"id":2,"at":6,"gone":true},{"id":2,"at":4,"gone":true}]`), "",
+		},
+		"the newer of two deletes comes last": {
+			options{Deleted: "gone", OrderBy: "at", KeepNewer: true},
+			feed(`[{"id":2,"at":7},{"id":2,"at":4,"gone":true},{"id":2,"at":6,"gone":true}]`), "",
+		},
 		"the column stays unchanged": {
 			options{Unchanged: "same"},
 			parse(t, `[{"id":2,"same":["d"]},{"id":1}]`, "id", bigint, "at", bigint, "same", arrow.ListOf(varchar)), "",

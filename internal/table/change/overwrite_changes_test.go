@@ -186,14 +186,14 @@ func TestOverwriteComparesValuesOfEveryType(t *testing.T) {
 		"day", arrow.FixedWidthTypes.Date32, "n", &arrow.Decimal128Type{Precision: 20, Scale: 2},
 		"s", structOf("a", bigint), "l", arrow.ListOf(varchar), "m", arrow.MapOf(varchar, bigint),
 	}
-	const values = `"b":true,"f":1,"d":"NaN","t":"a","y":"AQ==","day":"2026-01-01","n":"1.50","s":{"a":1},` +
+	const values = `"b":true,"f":1,"d":"NaN","t":"a","y":"AQ==","day":"2026-01-01","n":"1.50","s":{"a":0},` +
 		`"l":["a","b"],"m":[{"key":"a","value":1}]`
 	rowWith := func(id int, edit ...string) arrow.RecordBatch {
 		return parse(t, fmt.Sprintf(`[{"id":%d,%s}]`, id, strings.NewReplacer(edit...).Replace(values)), types...)
 	}
 	for _, edit := range [][]string{
 		nil, {"true", "false"}, {`"f":1`, `"f":2`}, {`"NaN"`, "0"}, {`"t":"a"`, `"t":null`}, {"AQ==", "Ag=="},
-		{"01-01", "01-02"}, {"1.50", "1.51"}, {`{"a":1}`, `{"a":null}`}, {`["a","b"]`, `["ab",""]`},
+		{"01-01", "01-02"}, {"1.50", "1.51"}, {`{"a":0}`, `{"a":null}`}, {`["a","b"]`, `["ab",""]`},
 		{`"value":1`, `"value":2`},
 	} {
 		table := tableOf(t, rowWith(1), ways["vectors"])

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -249,6 +250,34 @@ func TestAnAbandonedTransactionConfirmsNoOther(t *testing.T) {
 			t.Errorf("the write returned %v, and a reader gets %v", err, unreadable)
 		}
 	})
+}
+
+// A confirmation that fails for a moment is repeated. One that is denied ends the call, and nothing is written.
+func TestAConfirmationThatFails(t *testing.T) {
+	for _, failure := range []error{errors.New("service unavailable"), logstore.ErrDenied} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{files: &storetest.Mem{}}
+			w.create(1)
+			var failsUntil atomic.Int64
+			writer := routes["NewCommitter"](storetest.Faulty(w.files, func(c storetest.Call) storetest.Fault {
+				if c.Name == deltalog.CommitName(1) && time.Now().UnixNano() < failsUntil.Load() {
+					return storetest.Fail(failure)
+				}
+				return nil
+			}))
+			defer writer.close()
+			err := writer.write(2, func() {
+				synctest.Wait()
+				failsUntil.Store(time.Now().Add(2*w.window() + time.Millisecond).UnixNano())
+				time.Sleep(2 * w.window()) // the confirmation of Begin expires
+			})
+			isDenied := failure == logstore.ErrDenied
+			has, unreadable := w.has(2)
+			if errors.Is(err, failure) != isDenied || (err == nil) == isDenied || has == isDenied || unreadable != nil {
+				t.Errorf("%v: the write returned %v; found: %t, %v", failure, err, has, unreadable)
+			}
+		})
+	}
 }
 
 // interrupted is a store that calls functions around its writes. Either may be nil.
