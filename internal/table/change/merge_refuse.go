@@ -86,7 +86,7 @@ func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
 func (m *merge) settleLosses() error {
 	for _, loss := range m.outcome.losses {
 		member := m.steps[loss.step].member
-		refusal := m.wouldErase[loss.step]                    // it holds whether or not the earlier member commits
+		refusal := m.wouldErase[loss.step]                    // as if the member had come first, which is a valid order
 		if m.refusals == nil || member == m.steps[0].member { // there is no earlier member to wait for
 			refusal = loss.err
 		}

@@ -1,10 +1,12 @@
 package change_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // A write is one upsert in a rolling deployment. It sets the column k to its own number.
@@ -187,5 +191,43 @@ func TestRefusedUpdatesLeaveTheirGroupTogether(t *testing.T) {
 		if versions := d.Head().Version - appended.Version; versions > callers/8 {
 			t.Errorf("%d versions", versions)
 		}
+	})
+}
+
+// The third call would erase what the second one writes, so it waits for that commit. Its caller needn't.
+func TestACallThatWaitsForItsGroupCanLeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistantTable(t, ways["vectors"], 1)
+		var hasLeft atomic.Bool
+		stall := func(c storetest.Call) storetest.Fault {
+			if c.Op == storetest.PutIfAbsent && c.Name == deltalog.CommitName(3) {
+				time.Sleep(30 * time.Second)
+				if !hasLeft.Load() {
+					t.Error("the caller still waits")
+				}
+			}
+			return nil
+		}
+		d.trouble.Store(&stall)
+		batches := []arrow.RecordBatch{
+			batchOf(row{-1, 0, 0}), // the others gather behind it
+			write{IDs: []int{5}, X: 7}.batch(t, 1),
+			write{IDs: []int{5}, LacksX: true}.batch(t, 2),
+		}
+		together(t, 3, func(i int64) error {
+			time.Sleep(time.Duration(i) * time.Microsecond)
+			if i < 2 {
+				_, err := d.Upsert(t.Context(), batches[i], "id")
+				return err
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			_, err := d.Upsert(ctx, batches[i], "id")
+			hasLeft.Store(true)
+			if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, deltaskip.ErrOutcomeUnknown) {
+				t.Errorf("got %v, want the deadline", err)
+			}
+			return nil
+		})
 	})
 }

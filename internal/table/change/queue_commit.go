@@ -81,11 +81,12 @@ func (g *groupRun) givesWay(loss error, hadTurn bool) bool {
 // answers commits a group, and returns the answers of the callers that still wait. If one of several calls may have
 // made it fail, it returns split instead.
 func (q *Queue) answers(group []*call) (answers map[*call]answer, split bool) {
-	deferred := map[*call]bool{}
+	deferred := deferredCalls{}
+	defer deferred.resume()
 	for again := false; ; again = true {
-		calls := q.sortOut(slices.DeleteFunc(slices.Clone(group), func(c *call) bool { return deferred[c] }))
+		calls := q.sortOut(slices.DeleteFunc(slices.Clone(group), deferred.has))
 		if len(calls) == 0 && len(deferred) > 0 {
-			clear(deferred)
+			deferred.resume()
 			continue
 		}
 		if len(calls) == 0 {
@@ -102,7 +103,7 @@ func (q *Queue) answers(group []*call) (answers map[*call]answer, split bool) {
 			switch a := results[i]; {
 			case c.answered(), a.route == sameGroup:
 			case a.route == afterGroup:
-				deferred[c] = true
+				deferred.add(c)
 			case beginsAgain: // without this call
 				c.reply(a)
 			default:
@@ -113,6 +114,26 @@ func (q *Queue) answers(group []*call) (answers map[*call]answer, split bool) {
 			return answers, false
 		}
 	}
+}
+
+// deferredCalls wait for the rest of their group. The commit has nothing of them, so their callers may leave at once.
+// Each call has the function that stops watching its context.
+type deferredCalls map[*call]func() bool
+
+func (d deferredCalls) add(c *call) {
+	d[c] = context.AfterFunc(c.ctx, func() { c.reply(c.canceled()) })
+}
+
+func (d deferredCalls) has(c *call) bool { return d[c] != nil }
+
+// resume gives the calls back to the queue's goroutine, so that only one goroutine replies to each.
+func (d deferredCalls) resume() {
+	for c, stop := range d {
+		if !stop() {
+			<-c.done
+		}
+	}
+	clear(d)
 }
 
 // sortOut returns the calls that a group begins with, and answers the others.
