@@ -67,7 +67,7 @@ func Overwrite(
 		w.checked = x.first
 		work, err := w.plan(ctx, v)
 		if t.sandbox != nil {
-			w.checked, err = t.sandbox.x.overwrites.check(v, w.rows.SawRows, err)
+			w.checked, err = t.sandbox.x.overwrites.check(v, w.text, w.rows.SawRows, err)
 		}
 		if err != nil {
 			return Work{}, err

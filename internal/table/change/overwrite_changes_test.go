@@ -412,3 +412,31 @@ func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
 		}
 	}
 }
+
+// One of two streams is empty on purpose, and the second run takes them in the other order.
+func TestRerunMayOverwriteInAnotherOrder(t *testing.T) {
+	ctx := t.Context()
+	store := &storetest.Mem{}
+	table, other := create(t, store, ways["vectors"]), create(t, store, ways["vectors"])
+	appendRows(t, table, row{1, 1, 0}, row{2, 2, 0}, row{9, 9, 0})
+	fresh := map[int][]row{1: {{1, 1, 5}}}
+	orders := [][]int{{1, 2}, {2, 1}}
+	runs := 0
+	_, err := table.Transact(ctx, func(tx *deltaskip.Tx) error {
+		for _, k := range orders[runs%2] {
+			o := deltaskip.OverwriteOptions{Where: fmt.Sprint("k = ", k)}
+			if _, err := tx.Overwrite(ctx, o, streamOf(t, batchOf(fresh[k]...), func() {})); err != nil {
+				return err
+			}
+		}
+		runs++
+		_, err := tx.Upsert(ctx, batchOf(row{9, 9, 1}), "id")
+		if err == nil && runs == 1 {
+			_, err = other.Upsert(ctx, batchOf(row{9, 9, 2}), "id")
+		}
+		return err
+	})
+	if err != nil || runs != 2 {
+		t.Errorf("%v after %d runs", err, runs)
+	}
+}

@@ -15,17 +15,23 @@ import (
 // Runs don't overlap, and neither do the writes of a run.
 type overwriteGuard struct {
 	first   *conflict.Transaction // the version of the first run; nil during that run
-	hadRows map[int]bool          // by an overwrite's number within its run: its stream had rows in some run
+	hadRows map[overwriteID]bool  // the stream had rows in some run
 
 	// These are of the current run.
-	overwrites int
+	overwrites map[string]int // their numbers, by predicate
 	hasRead    atomic.Bool
+}
+
+// An overwriteID identifies an overwrite in all runs. Their order may differ, as in a loop over a map.
+type overwriteID struct {
+	predicate string
+	number    int // among those with that predicate
 }
 
 // endRun must be called after each run, with the version that it has read.
 func (g *overwriteGuard) endRun(version *conflict.Transaction) {
 	g.first = cmp.Or(g.first, version)
-	g.overwrites = 0
+	clear(g.overwrites)
 	g.hasRead.Store(false)
 }
 
@@ -34,19 +40,21 @@ var errStreamExhausted = fmt.Errorf("%w: the transaction's function was called a
 
 // check judges an overwrite after its plan, because its stream may be the run's first read. failed is the error of the
 // plan. check returns the version whose rows the overwrite may replace, or nil for the run's own.
-func (g *overwriteGuard) check(v *View, hasRows bool, failed error) (*conflict.Transaction, error) {
-	g.overwrites++
+func (g *overwriteGuard) check(v *View, predicate string, hasRows bool, failed error) (*conflict.Transaction, error) {
 	if g.hadRows == nil {
-		g.hadRows = map[int]bool{}
+		g.hadRows = map[overwriteID]bool{}
+		g.overwrites = map[string]int{}
 	}
-	g.hadRows[g.overwrites] = g.hadRows[g.overwrites] || hasRows
+	g.overwrites[predicate]++
+	id := overwriteID{predicate, g.overwrites[predicate]}
+	g.hadRows[id] = g.hadRows[id] || hasRows
 	if g.hasRead.Load() {
 		return nil, failed
 	}
 	if err := cmp.Or(v.checkSameColumns(g.first), failed); err != nil { // a renamed column may have failed the plan
 		return nil, err
 	}
-	if g.hadRows[g.overwrites] && !hasRows {
+	if g.hadRows[id] && !hasRows {
 		return nil, errStreamExhausted
 	}
 	return g.first, nil
