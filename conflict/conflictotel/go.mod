@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.26.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20270105123909-272a1f0f68e4
+	github.com/deltaskip/deltaskip v0.0.0-20270105125206-00e09640f91e
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
