@@ -81,8 +81,10 @@ func (c *Committer) checkID(ctx context.Context, read *action.Metadata) error {
 		if err == nil && first.Metadata != nil && first.Metadata.ID == read.ID {
 			return nil
 		}
+	case ctx.Err() != nil, temporary(err):
+		return errtext.Errorf("conflict: comparing the id of the table: %w", err)
 	}
-	// A later commit may have changed the id, so the newest version decides. It also does if the first can't be read.
+	// A later commit may have changed the id, so the newest version decides. It also does if the first is unreadable.
 	return c.checkNotReplaced(ctx, &deltalog.Head{Metadata: read})
 }
 
