@@ -200,6 +200,9 @@ func play(ctx context.Context, c Config) (*run, error) {
 			}
 		}
 	})
+	if c.Slow || c.Turns { // no committer is closed, so a confirmation may be in flight, and mustn't outlive the bubble
+		time.Sleep(2 * silentWait)
+	}
 	err := r.wrong
 	if err == nil {
 		err = r.verify(ctx)
@@ -405,14 +408,20 @@ func (r *run) outcome(w *work, done conflict.Committed, err error) error {
 		return r.judge(w, f)
 	case errors.Is(err, conflict.ErrOutcomeUnknown):
 		r.report.Unknown++
-	case errors.Is(err, conflict.ErrTransaction) && len(w.files) > 0 && len(w.conds)+len(w.opaque) == 0 && !w.whole:
-		r.report.Failed++ // it names no predicate, so nothing proves that it may pass a winner's new files
+	case w.isRefusedForItsReads(err):
+		r.report.Failed++
 	case !r.faulty:
 		return fmt.Errorf("%s failed: %w", w.describe(), err)
 	default:
 		r.report.Failed++
 	}
 	return nil
+}
+
+// isRefusedForItsReads reports whether err refuses a work that names files but no predicate. Nothing proves that such
+// a work may pass a winner's new files.
+func (w *work) isRefusedForItsReads(err error) bool {
+	return errors.Is(err, conflict.ErrTransaction) && len(w.files) > 0 && len(w.conds)+len(w.opaque) == 0 && !w.whole
 }
 
 // judge asks the oracle about a conflict.

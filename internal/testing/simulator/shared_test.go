@@ -520,7 +520,8 @@ func (p *process) record(w *work, done conflict.Committed, err error) (open *con
 		p.world.giveBack(w)
 	}
 	p.mu.Unlock()
-	if err != nil && what != "conflicts" && (!p.faulty || errors.As(err, new(*conflict.PanicError))) {
+	isExpected := err == nil || what == "conflicts" || w.isRefusedForItsReads(err)
+	if !isExpected && (!p.faulty || errors.As(err, new(*conflict.PanicError))) {
 		wrong = fmt.Errorf("%s failed: %w", w, err)
 	}
 	p.note(what, wrong)
