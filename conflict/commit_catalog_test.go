@@ -93,17 +93,16 @@ func TestLastingErrorsEndATransaction(t *testing.T) {
 		for _, op := range []storetest.Op{storetest.PutIfAbsent, storetest.List} {
 			mem := newTable(t)
 			txn := readTxn(t, mem, add("a"))
-			calls := 0
 			store := storetest.Faulty(mem, func(c storetest.Call) storetest.Fault {
-				if calls++; c.Op == op || c.Op == storetest.Get {
+				if c.Op == op || c.Op == storetest.Get {
 					return storetest.Fail(fmt.Errorf("%s: %w", c.Name, lasting))
 				}
 				return nil
 			})
 			txn.head = nil // so that the log has to be read first
 			_, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn)
-			if !errors.Is(err, lasting) || errors.Is(err, ErrOutcomeUnknown) || calls > 8 {
-				t.Errorf("%s fails: %v after %d calls", op, err, calls)
+			if !errors.Is(err, lasting) || errors.Is(err, ErrOutcomeUnknown) || store.Calls() > 8 {
+				t.Errorf("%s fails: %v after %d calls", op, err, store.Calls())
 			}
 		}
 	}
