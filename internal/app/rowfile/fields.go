@@ -20,6 +20,6 @@ func usesOf(known names) fieldUses {
 
 func (uses fieldUses) of(column string) *fielduse.Use { return uses[key(column)] }
 
-// KeepFields makes [Reader.Whole] return all known fields of a column, even those that the input lacks. Call it after
-// [Reader.Columns].
+// KeepFields keeps [Reader.Whole] from dropping the fields of a column that the input lacks. They are NULL instead.
+// Call it after [Reader.Columns].
 func (r *Reader) KeepFields(column string) { delete(r.uses, key(column)) }

@@ -95,7 +95,7 @@ func TestAStrayInAnEmptyFolderIsDeleted(t *testing.T) {
 	})
 }
 
-// A read that was served before the drop proves nothing about a write that was in flight, even if its answer comes last.
+// A read from before the drop proves nothing about a write that was in flight, even if its answer comes last.
 func TestALateConfirmationClearsNoStray(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{files: &storetest.Mem{}}
