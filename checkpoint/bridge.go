@@ -15,6 +15,9 @@ func init() {
 		Uses:               (*Checkpoint).uses,
 		CheckedLiveActions: (*Checkpoint).checkedLiveActions,
 	})
+	bridge.Register(bridge.CheckpointWrites[logstore.Store, State, WriteOptions, LastCheckpoint]{
+		Confirmed: writeConfirmed,
+	})
 	bridge.Register(bridge.Hints[logstore.Store]{
 		Fault: hintFault,
 		Mend:  mendHint,

@@ -29,3 +29,5 @@ package checkpoint
 //  5. A statistic of an unexpected type, unit or encoding counts as missing. It is not an error.
 //  6. A sidecar stays unopened only if a valid tag shows that it has nothing but removes. Write names it again only if
 //     intact hashes prove that no later action replaces one of its rows.
+//  7. Write puts a tombstone before any add of its path, whatever the order of the previous checkpoint. Readers accept
+//     any order.

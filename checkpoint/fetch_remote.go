@@ -57,7 +57,7 @@ func (f *fetcher) planRange(ctx context.Context, g rowGroup, chunks []leaf.Chunk
 		}
 		return ranges
 	}
-	// The caller goes by the average row, which is far too small if the adds precede many tombstones.
+	// The caller goes by the average row, which is far too small if the row group also has many tombstones.
 	limit := 2*(ahead.Total(rangesUpTo(from+1))+pieceBytes) + unknownBytes(chunks)
 	for to-from > firstPieceRows && ahead.Total(rangesUpTo(to)) > limit {
 		to = from + (to-from)/2

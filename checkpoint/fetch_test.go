@@ -296,7 +296,7 @@ func TestReadAddsTakesOneRoundTripForItsPages(t *testing.T) {
 			if trips, _ := read(0); trips != 1 {
 				t.Errorf("the first call takes %d round trips", trips)
 			}
-			if trips, requested := read(400); trips != 1 || requested > 1<<20 {
+			if trips, requested := read(300); trips != 1 || requested > 1<<20 {
 				t.Errorf("a later call takes %d round trips and %d bytes", trips, requested)
 			}
 			if after := c.Bytes(); before < 1<<20 || after <= before || after > before+64<<10 {

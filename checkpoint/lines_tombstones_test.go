@@ -136,7 +136,7 @@ func withTombstones(t *testing.T, n int, o checkpoint.WriteOptions) (*growingTab
 
 func TestBriefRemovesGoOnAfterDamage(t *testing.T) {
 	g, _ := withTombstones(t, 30, checkpoint.WriteOptions{RowGroupRows: 10})
-	parquettest.DamagePage(t, g.store, topLevel(t, g.store), 2, "remove.deletionTimestamp")
+	parquettest.DamageActions(t, g.store, topLevel(t, g.store), 0, "remove.deletionTimestamp")
 	checkBriefRemoves(t, briefRemoves(t, g.store), snapshot(t, g.plain).Removes(t.Context()))
 }
 

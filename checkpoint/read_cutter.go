@@ -26,11 +26,16 @@ func (k *cutter) cutFile(p *parquetFile) (more bool, err error) {
 		return err == nil, err
 	}
 	k.leftFile, k.leftGroup = nil, nil
-	for from, n := 0, 1; from < p.RowGroups(); from, n = from+n, min(n*pieceGrows, colstats.MaxBatchLen) {
+	for from, n := 0, 1; from < p.RowGroups(); {
 		groups, err := f.groups(from, min(from+n, p.RowGroups()))
 		if err != nil {
 			return false, err
 		}
+		from += n
+		if len(groups) == 0 { // any number of tombstones may precede the first add
+			continue
+		}
+		n = min(n*pieceGrows, colstats.MaxBatchLen)
 		keep, err := p.prune(k.s, groups)
 		if err != nil {
 			return false, err

@@ -117,16 +117,28 @@ type WriteOptions struct {
 // that, Write holds a few compressed row groups, and the metadata of all row groups that goes at the end of a file. It
 // iterates over the state's adds and removes in another goroutine.
 //
+// Tombstones come before adds, in each file and among the sidecars. Otherwise Trino's next checkpoint would lack the
+// files that have deletion vectors.
+//
 // If only _last_checkpoint fails, the checkpoint is complete, and Write returns both that content and the error.
 //
 // Files follow the table properties delta.parquet.compression.codec and delta.parquet.format.version. Without a valid
 // codec they use Snappy, like Spark's checkpoints.
 func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) (*LastCheckpoint, error) {
+	return writeConfirmed(ctx, store, s, o, func() error { return nil })
+}
+
+// writeConfirmed is like [Write], but calls confirm after it has read everything, and just before readers can see the
+// checkpoint. If confirm fails, they never do.
+func writeConfirmed(
+	ctx context.Context, store logstore.Store, s *State, o WriteOptions, confirm func() error,
+) (*LastCheckpoint, error) {
 	store = hedge.Store(store)
 	w, err := newWriter(store, s, o)
 	if err != nil {
 		return nil, err
 	}
+	w.confirm = confirm
 	if err := w.write(ctx); err != nil {
 		return nil, fmt.Errorf("checkpoint: writing version %d: %w", s.Version, err)
 	}
@@ -156,6 +168,7 @@ type writer struct {
 	reuse   reuse
 	last    LastCheckpoint
 	files   []*fileWriter // files being written
+	confirm func() error  // see writeConfirmed
 
 	removeGroupRows int // like o.RowGroupRows, for removes
 }
@@ -264,6 +277,9 @@ func (w *writer) writeClassic(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := w.confirm(); err != nil {
+		return err
+	}
 	for _, f := range w.files {
 		if err := w.end(f); err != nil {
 			return err
@@ -283,6 +299,9 @@ func (w *writer) writeV2(ctx context.Context) error {
 	if err := w.checkReusedSidecars(ctx); err != nil {
 		return err
 	}
+	if err := w.confirm(); err != nil {
+		return err
+	}
 	text := func(n int64) *string { s := fmt.Sprint(n); return &s }
 	top := []action.Action{
 		&action.CheckpointMetadata{Version: w.s.Version, Tags: map[string]*string{
@@ -292,7 +311,7 @@ func (w *writer) writeV2(ctx context.Context) error {
 		w.s.Protocol, w.s.Metadata,
 	}
 	top = append(top, w.s.Others...)
-	for _, s := range slices.Concat(w.reuse.sidecars, written) {
+	for _, s := range tombstonesFirst(slices.Concat(w.reuse.sidecars, written)) {
 		top = append(top, s)
 	}
 	var data []byte

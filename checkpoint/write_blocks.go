@@ -100,7 +100,11 @@ func (w *writer) blocks(ctx context.Context) iter.Seq2[*block, error] {
 	}
 }
 
-// collect yields the blocks before they are converted or loaded: other actions, then adds, then removes.
+// collect yields the blocks before they are converted or loaded: other actions, then removes, then adds.
+//
+// The protocol allows any order. But Trino builds its next checkpoint by applying the rows in order, and identifies a
+// file by its path alone. A file that got a deletion vector has both an add and a tombstone, and Trino drops the file
+// if the tombstone comes later.
 func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 	return func(yield func(*block, error) bool) {
 		others := func(yield func(action.Action, error) bool) {
@@ -115,11 +119,11 @@ func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 			adds = w.clustered(adds)
 		}
 		_ = (w.o.V2 || collect(w, otherRows, others, yield)) &&
-			w.reuse.loader.collect(ctx, w.reuse.groups, addRows, yield) &&
-			collect(w, addRows, adds, yield) &&
 			w.reuse.loader.collect(ctx, w.reuse.groups, removeRows, yield) &&
 			w.collectTombstones(ctx, yield) &&
-			collect(w, removeRows, w.removes(ctx), yield)
+			collect(w, removeRows, w.removes(ctx), yield) &&
+			w.reuse.loader.collect(ctx, w.reuse.groups, addRows, yield) &&
+			collect(w, addRows, adds, yield)
 	}
 }
 

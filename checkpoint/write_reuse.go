@@ -37,6 +37,7 @@ type reuse struct {
 func (r *reuse) close() {
 	if r.opened != nil {
 		r.opened.Close() // only read: nothing is lost when closing fails
+		r.opened = nil
 	}
 }
 

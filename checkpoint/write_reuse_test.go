@@ -166,6 +166,7 @@ func TestCheckpointsThatReuseOthersHaveTheSameFiles(t *testing.T) {
 			if o.V2 {
 				g.checkSidecars(last)
 			}
+			g.checkByPaths(last)
 			if g.check(last, since); o.V2 && int64(len(g.sidecars(last))) > last.Size/12+1 {
 				t.Fatalf("seed %d: %d sidecars for %d actions", seed, len(g.sidecars(last)), last.Size)
 			}

@@ -85,6 +85,19 @@ func (w *writer) writeSidecars(ctx context.Context) ([]*action.Sidecar, error) {
 	return s.written, err
 }
 
+// tombstonesFirst moves the sidecars of tombstones before those of adds, for the reason given at [writer.collect].
+func tombstonesFirst(all []*action.Sidecar) []*action.Sidecar {
+	var removes, adds []*action.Sidecar
+	for _, s := range all {
+		if s.Tags[tombstonesTag] != nil {
+			removes = append(removes, s)
+		} else {
+			adds = append(adds, s)
+		}
+	}
+	return append(removes, adds...)
+}
+
 // start runs a task in a goroutine. A panic there, such as one of the store, would end the program, so it is an error.
 func (s *sidecarWriter) start(task func() error) {
 	s.running.Go(func() (err error) {

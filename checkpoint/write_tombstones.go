@@ -182,7 +182,8 @@ func tombstoneGroups(files []*parquetFile) (groups []*reusedGroup) {
 // at a time. It returns false if the iteration must stop.
 func (w *writer) collectTombstones(ctx context.Context, yield func(*block, error) bool) bool {
 	for sidecars := range slices.Chunk(w.reuse.tombstones, sidecarsAtOnce) {
-		if err := w.openNextTombstones(ctx, sidecars); err != nil {
+		var err error
+		if w.reuse.opened, err = w.s.Previous.openTombstones(ctx, sidecars); err != nil {
 			yield(nil, err)
 			return false
 		}
@@ -193,20 +194,13 @@ func (w *writer) collectTombstones(ctx context.Context, yield func(*block, error
 		if !more {
 			return false
 		}
-	}
-	return true
-}
-
-// openNextTombstones replaces w.reuse.opened, once no block needs its files.
-func (w *writer) openNextTombstones(ctx context.Context, sidecars []*tombstoneSidecar) (err error) {
-	if w.reuse.opened != nil {
-		if err := w.reuse.loader.drain(ctx); err != nil {
-			return err
+		if err := w.reuse.loader.drain(ctx); err != nil { // blocks need their files until they are written
+			yield(nil, err)
+			return false
 		}
 		w.reuse.close()
 	}
-	w.reuse.opened, err = w.s.Previous.openTombstones(ctx, sidecars)
-	return err
+	return true
 }
 
 // A hashSet has results of filehash.Of.

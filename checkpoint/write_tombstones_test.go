@@ -48,7 +48,7 @@ func newAgedTable(t *testing.T) *agedTable {
 		a.removed = append(a.removed, a.remove(0))
 	}
 	a.next()
-	a.old = a.sidecars(a.last)[1:]
+	a.old = a.sidecars(a.last)[:3]
 	return a
 }
 

@@ -125,9 +125,9 @@ func TestDamagedPagesChangeNoFiles(t *testing.T) {
 			for name, read := range fileReads {
 				want[name] = read(t, healthy)
 			}
-			parquettest.DamagePage(t, mem, classicName(2), 1+r.IntN(9), columns[seed%4])
+			parquettest.DamageActions(t, mem, classicName(2), r.IntN(9), columns[seed%4])
 			if r.IntN(2) == 0 {
-				parquettest.DamagePage(t, mem, classicName(1), 1+r.IntN(6), columns[r.IntN(4)])
+				parquettest.DamageActions(t, mem, classicName(1), r.IntN(6), columns[r.IntN(4)])
 			}
 			counted := &openFiles{Store: mem}
 			var store logstore.Store = counted
@@ -154,7 +154,7 @@ func TestDamagedPagesChangeNoFiles(t *testing.T) {
 // Invariants 4 and 8.
 func TestDamageWithoutAFallback(t *testing.T) {
 	mem := shuffledTable(t, rand.New(rand.NewPCG(1, 0)))
-	parquettest.DamagePage(t, mem, classicName(2), 3, "add.path")
+	parquettest.DamageActions(t, mem, classicName(2), 2, "add.path")
 	s := snapshot(t, mem, deltalog.SnapshotOptions{})
 	put(t, mem, deltalog.CommitName(2), addLine("of another table"))
 	if _, err := paths(s.Adds(t.Context())); !errors.Is(err, deltalog.ErrReplaced) {
@@ -215,7 +215,7 @@ func TestRemoveWithoutItsVectorBringsNoFileBack(t *testing.T) {
 		if err := snapshot(t, mem, at(2)).Verified(t.Context(), accept); !errors.Is(err, deltalog.ErrMismatch) {
 			t.Errorf("with the checksum file of a replay: %v", err)
 		}
-		parquettest.DamagePage(t, mem, classicName(2), 1, "add.path")
+		parquettest.DamageActions(t, mem, classicName(2), 0, "add.path")
 		if got, err := paths(snapshot(t, mem, at(2)).Adds(t.Context())); !errors.Is(err, checkpoint.ErrCorrupt) {
 			t.Errorf("with a damaged page: %v, %v", got, err)
 		}
@@ -230,7 +230,7 @@ func TestRemoveWithoutItsVectorBringsNoFileBack(t *testing.T) {
 func TestFallbackAcceptsOrdinaryVectors(t *testing.T) {
 	mem := compactedTable(t, withVector(removeLine("old"), "v"), true)
 	for version, want := range map[int64]string{1: "old", 2: "new"} {
-		parquettest.DamagePage(t, mem, classicName(version), 1, "add.path")
+		parquettest.DamageActions(t, mem, classicName(version), 0, "add.path")
 		got, err := paths(snapshot(t, mem, at(version)).Adds(t.Context()))
 		if err != nil || len(got) != 1 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("version %d: %v, %v", version, got, err)
@@ -240,7 +240,7 @@ func TestFallbackAcceptsOrdinaryVectors(t *testing.T) {
 
 func TestLogNoticesDamageOnce(t *testing.T) {
 	mem := shuffledTable(t, rand.New(rand.NewPCG(1, 0)))
-	parquettest.DamagePage(t, mem, classicName(2), 3, "add.stats")
+	parquettest.DamageActions(t, mem, classicName(2), 2, "add.stats")
 	log := deltalog.Open(mem, deltalog.Options{})
 	s, err := log.Snapshot(t.Context(), at(2))
 	if err != nil {

@@ -17,4 +17,8 @@ var (
 	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	storeOps      = bridge.Of[bridge.Stores[logstore.Store]]()
+
+	writeOps = bridge.Of[bridge.CheckpointWrites[
+		logstore.Store, checkpoint.State, checkpoint.WriteOptions, checkpoint.LastCheckpoint,
+	]]()
 )

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -299,11 +298,11 @@ func writeIfAbsent(
 	if err != nil {
 		return nil, err
 	}
-	state.Removes = thenCheck(state.Removes, func() error { return stillThere(ctx, log, s.Head()) })
 	state.SeenHashes = func() ([]uint64, error) { return s.SeenHashes(ctx) }
 	state.Check = check
 	o.IfAbsent = true
-	return checkpoint.Write(ctx, cachedStore(log), state, o)
+	confirm := func() error { return stillThere(ctx, log, s.Head()) }
+	return writeOps.Confirmed(ctx, cachedStore(log), state, o, confirm)
 }
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
@@ -342,21 +341,6 @@ func publish(ctx context.Context, arbiter logstore.Arbiter, version int64) (err 
 		return errtext.Errorf("maintenance: no checkpoint: %w", err)
 	}
 	return nil
-}
-
-// thenCheck yields tombstones, and then the error of a check. They come last in a checkpoint, so the check takes place
-// just before readers can see it.
-func thenCheck(removes iter.Seq2[*action.Remove, error], check func() error) iter.Seq2[*action.Remove, error] {
-	return func(yield func(*action.Remove, error) bool) {
-		for r, err := range removes {
-			if !yield(r, err) {
-				return
-			}
-		}
-		if err := check(); err != nil {
-			yield(nil, err)
-		}
-	}
 }
 
 // stillThere returns an error if a commit is no longer in the log. Somebody may replace the table, or restore it from a

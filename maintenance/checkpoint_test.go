@@ -2,6 +2,7 @@ package maintenance_test
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -48,5 +49,27 @@ func TestNoCheckpointOfATableThatWasRestored(t *testing.T) {
 				table.check(0)
 			}
 		})
+	}
+}
+
+// Uploading the sidecars may take long, and nothing is read meanwhile.
+func TestNoCheckpointOfATableThatWasRestoredDuringASidecar(t *testing.T) {
+	table := newTable(t, map[string]string{"delta.checkpointPolicy": "v2"})
+	table.commit()
+	store := storetest.Faulty(table.store, func(c storetest.Call) storetest.Fault {
+		if !strings.Contains(c.Name, "/_sidecars/sidecar-") {
+			return nil
+		}
+		return func(_ context.Context, do func() error) error {
+			if err := table.store.Put(t.Context(), deltalog.CommitName(1), []byte("{}\n")); err != nil {
+				t.Error(err)
+			}
+			return do()
+		}
+	})
+	log := deltalog.Open(store, deltalog.Options{})
+	_, err := maintenance.Checkpoint(t.Context(), log, maintenance.CheckpointOptions{Now: table.now})
+	if err == nil || strings.Contains(table.names(), ".checkpoint.") {
+		t.Errorf("got %v, and these files:\n%s", err, table.names())
 	}
 }

@@ -234,7 +234,7 @@ func TestVacuumNeedsEveryPathOfItsCheckpoints(t *testing.T) {
 		for _, job := range []string{"vacuum", "tidy"} {
 			table := scriptedTable(t, tt.script)
 			name := checkpoint.Name{Version: tt.version}
-			parquettest.DamagePage(t, table.store, deltalog.Dir+"/"+name.String(), 1, tt.column)
+			parquettest.DamageActions(t, table.store, deltalog.Dir+"/"+name.String(), 0, tt.column)
 			if err := irreversibleSteps[job].run(t.Context(), table); !table.has("f0") {
 				t.Errorf("%s: %s deletes the file, and returns %v", tt.script, job, err)
 			}
@@ -246,7 +246,7 @@ func TestTidyNeedsEveryPathOfItsOldestCheckpoint(t *testing.T) {
 	table := scriptedTable(t, "")
 	needF1InOneCheckpoint(t, table)
 	name := deltalog.Dir + "/" + checkpoint.Name{Version: 3}.String()
-	parquettest.DamagePage(t, table.store, name, 1, "add.path")
+	parquettest.DamageActions(t, table.store, name, 0, "add.path")
 	table.store.SetModTime(name, start)
 	if err := irreversibleSteps["tidy"].run(t.Context(), table); !table.has("f1") {
 		t.Errorf("the job deletes the file, and returns %v", err)

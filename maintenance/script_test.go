@@ -83,10 +83,11 @@ func (t *testTable) play(test *testing.T, script string) {
 			"shift", "partition":
 			err = t.foreignCheckpoint(ctx, word)
 		case "add.path", "add.size", "add.stats", "add.stats_parsed.numRecords":
-			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+checkpoint.Name{Version: version}.String(), 1, word)
+			name := checkpoint.Name{Version: version}
+			parquettest.DamageActions(test, t.store, deltalog.Dir+"/"+name.String(), 0, word)
 		case "previousStats":
 			name := checkpoint.Name{Version: version - 1}
-			parquettest.DamagePage(test, t.store, deltalog.Dir+"/"+name.String(), 1, "add.stats")
+			parquettest.DamageActions(test, t.store, deltalog.Dir+"/"+name.String(), 0, "add.stats")
 		case "cutAdd":
 			err = t.cutLine(ctx, deltalog.CommitName(0), `{"add"`)
 		case "cutLastAdd":

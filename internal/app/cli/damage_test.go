@@ -20,7 +20,7 @@ func TestCommandsSurviveAndHealADamagedPage(t *testing.T) {
 			store := orPanic(logstore.OpenLocal("t"))
 			defer store.Close()
 			name := checkpoint.Name{Version: 2}.String()
-			parquettest.DamagePage(t, store, deltalog.Dir+"/"+name, 1, column)
+			parquettest.DamageActions(t, store, deltalog.Dir+"/"+name, 0, column)
 
 			s.has("id 1 2 3 4")
 			if got := s.run("files t --where 'id < 3'", exitDone); got != files {

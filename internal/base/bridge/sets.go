@@ -56,6 +56,11 @@ type Checkpoints[Checkpoint, Entry any] struct {
 	CheckedLiveActions func(*Checkpoint, context.Context) iter.Seq2[[]byte, error]
 }
 
+// CheckpointWrites has a function of package checkpoint, by which maintenance can stop a checkpoint at the last moment.
+type CheckpointWrites[Store, State, Options, Last any] struct {
+	Confirmed func(ctx context.Context, store Store, s *State, o Options, confirm func() error) (*Last, error)
+}
+
 // Hints has functions of package checkpoint, by which maintenance finds and replaces a wrong _last_checkpoint.
 type Hints[Store any] struct {
 	Fault func(context.Context, Store) (string, error)

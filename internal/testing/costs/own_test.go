@@ -57,7 +57,7 @@ func writeOwnTable(t *testing.T, seed uint64) *table {
 	adds := slices.DeleteFunc(slices.Clone(rows), isTombstone)
 	removes := slices.DeleteFunc(rows, func(row int) bool { return !isTombstone(row) })
 	tb.writeOwnCheckpoint(t, form, adds, removes)
-	tb.readOwnGroups(t, slices.Concat(adds, removes))
+	tb.readOwnGroups(t, slices.Concat(removes, adds))
 	if m.laterFiles > 0 {
 		tb.writeLaterCommits(t)
 	}
