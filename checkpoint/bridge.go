@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -18,7 +19,7 @@ func init() {
 	bridge.Register(bridge.CheckpointWrites[logstore.Store, State, WriteOptions, LastCheckpoint]{
 		Confirmed: writeConfirmed,
 	})
-	bridge.Register(bridge.Hints[logstore.Store]{
+	bridge.Register(bridge.Hints[logstore.Store, action.Protocol]{
 		Fault: hintFault,
 		Mend:  mendHint,
 	})

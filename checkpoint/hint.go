@@ -9,12 +9,15 @@ import (
 	"path"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Our readers do without a wrong _last_checkpoint, but delta-rs can't open a table whose hint names a checkpoint that
-// the log lacks. A restored or partly copied log may have such a hint. This file finds and replaces it.
+// the log lacks. A restored or partly copied log may have such a hint. Trino is stricter still: it doesn't list the
+// log, but derives the names of the files from the hint. This file finds and replaces a hint that misleads either.
 
 // maxHintBytes limits the size of _last_checkpoint. Spark's hint includes the table's schema.
 const maxHintBytes = 16 << 20
@@ -36,46 +39,78 @@ func readHint(ctx context.Context, store logstore.Store) storedHint {
 }
 
 // fault says what is wrong with the hint, or returns an empty string. A missing or outdated hint is no fault, because
-// readers list the log from there.
+// readers list the log from there. p is the table's protocol, or nil if the caller needs no check of sidecars.
 //
 // Writers finish a checkpoint before they name it. So a listing that follows the reading shows the checkpoint of any
 // concurrent writer's hint.
-func (h storedHint) fault(ctx context.Context, store logstore.Store) (string, error) {
+func (h storedHint) fault(ctx context.Context, store logstore.Store, p *action.Protocol) (string, error) {
 	if !h.read {
 		return "", nil
 	}
-	if h.last == nil {
+	if h.last == nil || h.hasUselessField() {
 		return "is damaged", nil
 	}
-	found, err := listComplete(ctx, store, h.last.Version, h.last.Version)
-	if err != nil || slices.ContainsFunc(found, h.last.names) {
+	version := h.last.Version
+	found, err := listComplete(ctx, store, version, version)
+	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("names a checkpoint of version %d that is missing or incomplete", h.last.Version), nil
+	if len(found) == 0 {
+		return fmt.Sprintf("names a checkpoint of version %d that is missing or incomplete", version), nil
+	}
+	i := slices.IndexFunc(found, h.last.names)
+	if i < 0 {
+		return fmt.Sprintf("doesn't name the files of any complete checkpoint of version %d", version), nil
+	}
+	if h.last.V2Path != "" || h.last.Parts > 0 || !allowsV2(p) {
+		return "", nil
+	}
+	// A V2 checkpoint may have the classic name. Without its path, Trino ignores the sidecars, and finds no files.
+	if has, err := found[i].showsSidecars(ctx, store); !has {
+		return "", err
+	}
+	return fmt.Sprintf("lacks the path of the V2 checkpoint of version %d", version), nil
 }
 
-// names reports whether the hint names a checkpoint, which must be of the hint's version.
+// allowsV2 reports whether a table may have V2 checkpoints. p may be nil.
+func allowsV2(p *action.Protocol) bool {
+	return p != nil && slices.Contains(p.ReaderFeatures, "v2Checkpoint")
+}
+
+// hasUselessField reports whether a valid hint has zero parts, or a v2Checkpoint without a path. Our parser treats such
+// a field as missing, but Trino then opens no file.
+func (h storedHint) hasUselessField() (useless bool) {
+	unset := map[string]bool{"parts": h.last.Parts == 0, "v2Checkpoint": h.last.V2Path == ""}
+	text, _ := jsonscan.Text(h.text) // the parser has accepted it
+	_, _ = jsonscan.Object(text, 0, func(key []byte, start, end int) error {
+		useless = useless || unset[string(key)] && string(text[start:end]) != "null"
+		return nil
+	})
+	return useless
+}
+
+// names reports whether the hint gives the exact file names of a checkpoint, which must be of the hint's version.
 func (l *LastCheckpoint) names(c listedCheckpoint) bool {
-	if l.V2Path != "" {
-		return path.Base(l.V2Path) == path.Base(c.files[0])
+	if l.V2Path != "" { // Trino appends the path to the log's folder, and rejects parts beside it
+		return l.Parts == 0 && c.name.Parts == 0 && l.V2Path == c.name.String()
 	}
-	return max(l.Parts, 1) == len(c.files) // some writers count a single file as one part
+	return c.name == Name{Version: l.Version, Parts: l.Parts}
 }
 
 // hintFault is like [storedHint.fault] for the current hint.
-func hintFault(ctx context.Context, store logstore.Store) (string, error) {
-	return readHint(ctx, store).fault(ctx, store)
+func hintFault(ctx context.Context, store logstore.Store, p *action.Protocol) (string, error) {
+	return readHint(ctx, store).fault(ctx, store, p)
 }
 
-// mendHint replaces a faulty hint by one for the newest checkpoint.
-func mendHint(ctx context.Context, store logstore.Store) error {
+// mendHint replaces a faulty hint by one for the newest checkpoint. p is the table's protocol.
+func mendHint(ctx context.Context, store logstore.Store, p *action.Protocol) error {
 	store = hedge.Store(store)
-	return readHint(ctx, store).mend(ctx, store, nil)
+	return readHint(ctx, store).mend(ctx, store, p, nil)
 }
 
 // mend is like mendHint. own describes a checkpoint that the caller has just written, or is nil.
-func (h storedHint) mend(ctx context.Context, store logstore.Store, own *LastCheckpoint) error {
-	fault, err := h.fault(ctx, store)
+func (h storedHint) mend(ctx context.Context, store logstore.Store, p *action.Protocol, own *LastCheckpoint) error {
+	fault, err := h.fault(ctx, store, p)
 	if fault == "" {
 		return err
 	}
@@ -118,8 +153,9 @@ func describeNewest(ctx context.Context, store logstore.Store, own *LastCheckpoi
 
 // A listedCheckpoint is a checkpoint whose top-level files are all in the log.
 type listedCheckpoint struct {
-	name  Name     // without a part's number
-	files []string // relative to the table's root, parts in order
+	name  Name           // without a part's number
+	files []string       // relative to the table's root, parts in order
+	entry logstore.Entry // of the last file
 }
 
 // listComplete returns the checkpoints of versions first to last, from the oldest to the newest.
@@ -142,18 +178,59 @@ func listComplete(ctx context.Context, store logstore.Store, first, last int64) 
 		name.Part = 0 // so that all parts have the same key
 		files[name] = append(files[name], e.Name)
 		if len(files[name]) >= name.Parts {
-			complete = append(complete, listedCheckpoint{name, files[name]})
+			complete = append(complete, listedCheckpoint{name: name, files: files[name], entry: e})
 		}
 	}
 	return complete, nil
 }
 
-// describe returns a hint for the checkpoint. The hint has no path of a V2 checkpoint, which the protocol allows.
+// showsSidecars reports whether the checkpoint is known to have sidecars. A file that is damaged, too large or gone by
+// now proves no fault of the hint, so it is no error.
+func (c listedCheckpoint) showsSidecars(ctx context.Context, store logstore.Store) (bool, error) {
+	top, err := openTop(ctx, store, c.files, Options{})
+	defer top.Close() // only read: nothing is lost when closing fails
+	has := false
+	if err == nil {
+		has, err = top.hasSidecars(ctx)
+	}
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, action.ErrLimit) || errors.Is(err, logstore.ErrNotFound) {
+		return false, nil
+	}
+	return has, err
+}
+
+func (c *Checkpoint) hasSidecars(ctx context.Context) (bool, error) {
+	for _, err := range c.lines(ctx, c.top, []string{"sidecar"}, nil) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+// describe returns a hint for the checkpoint, like the one that [Write] returns.
 func (c listedCheckpoint) describe(ctx context.Context, store logstore.Store) (*LastCheckpoint, error) {
 	opened, err := Open(ctx, store, c.files, Options{})
 	if err != nil {
 		return nil, err
 	}
 	defer opened.Close() // only read: nothing is lost when closing fails
-	return &LastCheckpoint{Version: c.name.Version, Parts: c.name.Parts, Size: opened.Rows()}, nil
+	last := &LastCheckpoint{Version: c.name.Version, Parts: c.name.Parts, Size: opened.Rows(), SizeInBytes: opened.size}
+	if last.NumAdds, _, err = opened.countAdds(ctx); err != nil {
+		return nil, err
+	}
+	if c.name.JSON {
+		last.SizeInBytes += c.entry.Size
+	}
+	for _, t := range opened.tombstones {
+		last.SizeInBytes += t.size
+	}
+	hasSidecars, err := opened.hasSidecars(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if c.name.UUID != "" || c.name.Parts == 0 && hasSidecars {
+		last.V2Path = path.Base(c.entry.Name)
+		last.V2Bytes = c.entry.Size
+		last.V2ModificationTime = c.entry.ModTime.UnixMilli()
+	}
+	return last, nil
 }

@@ -72,7 +72,7 @@ type WriteOptions struct {
 
 	// IfAbsent leaves the work of other writers alone. If there is a classic checkpoint of this version, Write fails
 	// with an error that matches [logstore.ErrExists]. If _last_checkpoint names a newer checkpoint, it stays as it is.
-	// If that checkpoint is missing or incomplete, the file is replaced by one that names the newest checkpoint.
+	// If it doesn't give the files of a complete checkpoint, it is replaced by one that names the newest checkpoint.
 	// IfAbsent can't be combined with Parts, because the parts of a writer that crashed would never be completed.
 	IfAbsent bool
 
@@ -152,7 +152,7 @@ func writeConfirmed(
 func (w *writer) writeHint(ctx context.Context) error {
 	if w.o.IfAbsent {
 		if h := readHint(ctx, w.store); h.last != nil && h.last.Version > w.last.Version {
-			return h.mend(ctx, w.store, &w.last)
+			return h.mend(ctx, w.store, w.s.Protocol, &w.last)
 		}
 	}
 	return putHint(ctx, w.store, &w.last)
@@ -181,13 +181,13 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	if s.Protocol == nil || s.Metadata == nil || s.Table == nil {
 		return nil, errors.New("checkpoint: a state without protocol, metadata or table")
 	}
-	if o.V2 && !slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint") {
+	if o.V2 && !allowsV2(s.Protocol) {
 		return nil, errors.New("checkpoint: the table does not have the feature v2Checkpoint")
 	}
 	if o.Parts < 0 || o.Parts > 1 && o.V2 {
 		return nil, fmt.Errorf("checkpoint: %d parts: only a classic checkpoint has some", o.Parts)
 	}
-	if o.Parts > 1 && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint") {
+	if o.Parts > 1 && allowsV2(s.Protocol) {
 		return nil,
 			errors.New("checkpoint: a table with the feature v2Checkpoint must not have checkpoints in parts: set V2")
 	}

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
@@ -11,7 +12,7 @@ import (
 var (
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
-	hintOps       = bridge.Of[bridge.Hints[logstore.Store]]()
+	hintOps       = bridge.Of[bridge.Hints[logstore.Store, action.Protocol]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	removalOps    = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
 	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()

@@ -68,8 +68,8 @@ type Written struct {
 // Checkpoint first compares the version with checksum files: see [deltalog.Snapshot.Compare]. If the previous
 // checkpoint is damaged or lacks files, it starts from an older one.
 //
-// If _last_checkpoint names a checkpoint that is missing or incomplete, Checkpoint replaces that file, even if the
-// version has a checkpoint.
+// If _last_checkpoint doesn't name the files of a complete checkpoint, Checkpoint replaces it, even if the version has
+// a checkpoint. That includes a hint without the path of a V2 checkpoint, which Trino needs.
 //
 // Trino's OPTIMIZE can leave a file in the table that only Trino's own checkpoint drops. Until that checkpoint
 // exists, Checkpoint fails with [logstore.ErrNotWritten], for at most five minutes after the commit.
@@ -125,7 +125,7 @@ func attemptCheckpoint(
 	}
 	done := &Written{Version: s.Version, Existed: s.HasCheckpoint()}
 	if done.Existed {
-		return done, mendHint(ctx, log, &done.Findings)
+		return done, mendHint(ctx, log, s, &done.Findings)
 	}
 	if err := removalOps.CheckKept(s, ctx, clock(o.Now)); err != nil {
 		return nil, errtext.Errorf("maintenance: no checkpoint: %w", err)
@@ -151,7 +151,7 @@ func attemptCheckpoint(
 		if w.Mismatch != nil {
 			done.note(w.Verification)
 		}
-		return done, mendHint(ctx, log, &done.Findings)
+		return done, mendHint(ctx, log, s, &done.Findings)
 	}
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))

@@ -65,6 +65,7 @@ func TestEveryCheckpointReplacesAWrongHint(t *testing.T) {
 		"missing checkpoint": `{"version":9,"size":5}`,
 		"missing part":       `{"version":8,"size":5,"parts":2}`,
 		"other parts":        `{"version":10,"size":5,"parts":3}`,
+		"one part":           `{"version":10,"size":5,"parts":1}`,
 		"other V2 file": fmt.Sprintf(`{"version":10,"size":5,"v2Checkpoint":{"path":%q}}`,
 			checkpoint.Name{Version: 10, UUID: otherID, JSON: true}),
 	}
@@ -90,7 +91,7 @@ func TestEveryCheckpointReplacesAWrongHint(t *testing.T) {
 
 					const actions = 13 // the protocol, the metadata and eleven adds
 					hint := table.wantHint(10)
-					if hint.Parts != 0 || hint.Size < actions || table.hintText() == text {
+					if hint.Parts != 0 || hint.Size < actions || (hint.V2Path != "") != (policy == "v2") {
 						t.Errorf("the hint is %s", table.hintText())
 					}
 				})
@@ -114,7 +115,11 @@ func TestHintOfANewerCheckpointStays(t *testing.T) {
 	for _, policy := range []string{"classic", "v2"} {
 		table := tableOfTen(t, policy)
 		table.checkpointOf(10)
-		for i, text := range []string{table.hintText(), `{"version":10,"size":13}`, `{"version":10,"parts":1}`} {
+		short := `{"version":10,"size":13,"parts":null,"v2Checkpoint":null}`
+		if policy == "v2" {
+			short = fmt.Sprintf(`{"version":10,"v2Checkpoint":{"path":%q}}`, table.wantHint(10).V2Path)
+		}
+		for i, text := range []string{table.hintText(), short} {
 			table.setHint(text)
 			table.checkpointOf(int64(i + 1))
 			table.checkpointOf(10)

@@ -18,9 +18,9 @@ const hintName = deltalog.Dir + "/_last_checkpoint"
 // errStaleHint ends a clean-up that would leave _last_checkpoint without its checkpoint.
 var errStaleHint = errors.New("the log isn't cleaned, because other engines follow an outdated _last_checkpoint")
 
-// mendHint replaces a _last_checkpoint that is damaged, or whose checkpoint is missing or incomplete.
-func mendHint(ctx context.Context, log *deltalog.Log, found *Findings) error {
-	switch err := hintOps.Mend(ctx, log.Guarded()); {
+// mendHint replaces a _last_checkpoint that is damaged, or that doesn't name the files of a complete checkpoint.
+func mendHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, found *Findings) error {
+	switch err := hintOps.Mend(ctx, log.Guarded(), s.Protocol); {
 	case err == nil:
 	case refusal.Is(asRefusal(err)):
 		found.warnRefused("the version has a checkpoint, but _last_checkpoint may be wrong", err)

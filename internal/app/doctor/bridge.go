@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
@@ -9,6 +10,6 @@ import (
 
 var (
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
-	hintOps       = bridge.Of[bridge.Hints[logstore.Store]]()
+	hintOps       = bridge.Of[bridge.Hints[logstore.Store, action.Protocol]]()
 	snapshotOps   = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 )

@@ -65,8 +65,8 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 }
 
 // examineHint looks for the checkpoint that _last_checkpoint names.
-func examineHint(ctx context.Context, log *deltalog.Log) (Finding, bool) {
-	fault, _ := hintOps.Fault(ctx, log.Guarded()) // examineCheckpoint reports a listing that fails
+func examineHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (Finding, bool) {
+	fault, _ := hintOps.Fault(ctx, log.Guarded(), s.Protocol) // examineCheckpoint reports a listing that fails
 	detail := fmt.Sprintf("_last_checkpoint %s, so other engines may fail to open the table. If the log was copied or "+
 		"restored, check that it has its newest commits. Then run `deltaskip checkpoint`", fault)
 	return Finding{checkpointCheck, Warning, detail}, fault != ""

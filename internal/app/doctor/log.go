@@ -30,7 +30,7 @@ func ExamineLog(ctx context.Context, log *deltalog.Log, deadline time.Time) iter
 			return
 		}
 		defer s.Close()
-		if found, ok := examineHint(ctx, log); ok && !yield(found) {
+		if found, ok := examineHint(ctx, log, s); ok && !yield(found) {
 			return
 		}
 		converted := convertedFiles(ctx, log) // first, because the checkpoint may take all the time

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -44,6 +45,7 @@ func TestExamineLog(t *testing.T) {
 	at := func(line, path string) string { return strings.Replace(line, `"a"`, `"`+path+`"`, 1) }
 	next := deltalog.CommitName(1)
 	hint := deltalog.Dir + "/_last_checkpoint"
+	goodHint := fmt.Sprintf(`{"version":0,"size":2,"v2Checkpoint":{"path":%q}}`, path.Base(stored))
 	type files = map[string]string
 	lostTombstones := topLevelOf(t, table+remove)
 	for _, tt := range []struct {
@@ -53,8 +55,9 @@ func TestExamineLog(t *testing.T) {
 	}{
 		{"no table", nil, ""},
 		{"healthy", files{commit: table + add, stored: table + add, sum: oneFile}, ""},
-		{"good hint", files{commit: table, stored: table, hint: `{"version":0,"size":2}`}, ""},
-		{"outdated hint", files{commit: table, stored: table, next: add, hint: `{"version":0,"size":2}`}, ""},
+		{"good hint", files{commit: table, stored: table, hint: goodHint}, ""},
+		{"outdated hint", files{commit: table, stored: table, next: add, hint: goodHint}, ""},
+		{"hint without a path", files{commit: table, stored: table, hint: `{"version":0}`}, "doesn't name the files"},
 		{"hint beyond the log", files{commit: table, hint: `{"version":7,"size":2}`}, "of version 7 that is missing"},
 		{"hint for a missing part", files{commit: table, part(1): "", hint: `{"version":0,"parts":2}`}, "incomplete"},
 		{"damaged hint", files{commit: table, hint: `{"vers`}, "_last_checkpoint is damaged"},

@@ -62,9 +62,9 @@ type CheckpointWrites[Store, State, Options, Last any] struct {
 }
 
 // Hints has functions of package checkpoint, by which maintenance finds and replaces a wrong _last_checkpoint.
-type Hints[Store any] struct {
-	Fault func(context.Context, Store) (string, error)
-	Mend  func(context.Context, Store) error
+type Hints[Store, Protocol any] struct {
+	Fault func(context.Context, Store, *Protocol) (string, error)
+	Mend  func(context.Context, Store, *Protocol) error
 }
 
 // Downloads has functions of package checkpoint, by which the index of files spares the network.

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
@@ -8,6 +9,6 @@ import (
 )
 
 var (
-	hintOps = bridge.Of[bridge.Hints[logstore.Store]]()
+	hintOps = bridge.Of[bridge.Hints[logstore.Store, action.Protocol]]()
 	logOps  = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 )

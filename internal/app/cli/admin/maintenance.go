@@ -36,7 +36,7 @@ func (a *app) checkpointCommand() *cobra.Command {
 older commits. Programs that commit with deltaskip.Table write checkpoints themselves, and so does
 Spark. Use this command for tables to which only other programs commit.
 
-It also replaces a _last_checkpoint file that names a missing or incomplete checkpoint.`,
+It also replaces a _last_checkpoint file that does not name the files of a complete checkpoint.`,
 		Example: `  deltaskip checkpoint ./events`,
 		Args:    base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
