@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -154,6 +155,22 @@ func addAgain(txn *Transaction, adds []*Add) {
 	transactionOps.ConfirmPaths(txn)
 }
 
+// commitAgain adds the first of some files again, as many as fit into one commit, and returns them. It leaves txn as
+// it is.
+func (t *Table) commitAgain(ctx context.Context, txn *Transaction, adds []*Add) (Committed, []*Add, error) {
+	for {
+		step := *txn
+		step.Actions = nil
+		step.ReadFiles = slices.Clone(txn.ReadFiles)
+		addAgain(&step, adds)
+		committed, err := t.Commit(ctx, &step)
+		if !commitsize.Exceeded(err) || len(adds) == 1 {
+			return committed, adds, err
+		}
+		adds = adds[:len(adds)/2]
+	}
+}
+
 // prepareRowTracking returns nil unless a transaction turns on row tracking while files may lack row ids. Then it takes
 // the next step, as Spark does: first the table feature makes all writers number their new files, and then the existing
 // files are added again with ids.
@@ -172,13 +189,13 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 	step := *txn
 	step.Actions = nil
 	if supported {
-		addAgain(&step, unnumbered)
 		step.CommitInfo = operation.Info("ROW TRACKING BACKFILL", map[string]string{"batchId": "0"}, nil)
-	} else {
-		err = t.draft(&step, func(d *definition.Draft) error {
-			return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
-		})
+		_, _, err = t.commitAgain(ctx, &step, unnumbered)
+		return cmp.Or(err, errBeginAgain)
 	}
+	err = t.draft(&step, func(d *definition.Draft) error {
+		return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
+	})
 	if err == nil {
 		_, err = t.Commit(ctx, &step)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/table/rewrite"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -125,11 +126,13 @@ func (t *Table) alterRows(
 			if err := r.Fill(ctx, txn, change); err != nil {
 				return err
 			}
-		} else if err := t.prepareDouble(ctx, txn); err != nil {
-			return err
 		}
-		committed = Committed{Version: txn.ReadVersion}
-		if len(txn.Actions) > 0 {
+		switch {
+		case len(txn.Actions) == 0:
+			committed = Committed{Version: txn.ReadVersion}
+		case change.Path == nil:
+			committed, err = t.commitTypes(ctx, txn)
+		default:
 			committed, err = t.Commit(ctx, txn)
 		}
 		return err
@@ -141,27 +144,30 @@ func (t *Table) alterRows(
 	return committed, nil
 }
 
-// prepareDouble does nothing unless a transaction widens a float. Then it adds those files again whose bounds in the
-// log would be wrong for a double. If they are too many for one commit, it commits some of them first.
-func (t *Table) prepareDouble(ctx context.Context, txn *Transaction) error {
+// commitTypes commits a change of types that rewrites no file. If it widens a float, it adds those files again whose
+// bounds in the log would be wrong for a double. If they are too many for one commit, it commits some of them first.
+func (t *Table) commitTypes(ctx context.Context, txn *Transaction) (Committed, error) {
 	column, err := rewrite.WidenedFloat(txn.Metadata, altered(txn))
-	if err != nil || column == nil {
-		return err
+	if err != nil {
+		return Committed{}, err
+	}
+	if column == nil {
+		return t.Commit(ctx, txn)
 	}
 	adds, err := rewrite.WithDoubleDigits(ctx, t.log, txn.ReadVersion, column, maxReadded)
 	if err != nil {
-		return errtext.Errorf("deltaskip: widening column %s: %w", column, err)
+		return Committed{}, errtext.Errorf("deltaskip: widening column %s: %w", column, err)
 	}
+	step := *txn
 	if len(adds) < maxReadded {
 		addAgain(txn, adds)
 		txn.ReadWholeTable = true // a file that another writer adds meanwhile may have such bounds
 		txn.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "a float becomes a double"}
-		return nil
+		if committed, err := t.Commit(ctx, txn); !commitsize.Exceeded(err) || len(adds) == 0 {
+			return committed, err
+		}
 	}
-	step := *txn
-	step.Actions = nil
 	step.CommitInfo = operation.Info("COMPUTE STATS", map[string]string{"predicate": "[]"}, nil)
-	addAgain(&step, adds)
-	_, err = t.Commit(ctx, &step)
-	return cmp.Or(err, errBeginAgain)
+	_, _, err = t.commitAgain(ctx, &step, adds)
+	return Committed{}, cmp.Or(err, errBeginAgain)
 }

@@ -21,5 +21,8 @@ var (
 )
 
 func init() {
-	bridge.Register(bridge.Alterations[Table, Transaction]{OnNewest: (*Table).onNewest, AddAgain: addAgain})
+	bridge.Register(bridge.Alterations[Table, Transaction, Committed]{
+		OnNewest:    (*Table).onNewest,
+		CommitAgain: (*Table).commitAgain,
+	})
 }

@@ -144,13 +144,14 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err != nil {
 		return nil, err
 	}
-	size := r.t.state.NewCommitSize() // beyond its limit, files are only counted for the refusal
+	definitions := txn.Actions
+	size := r.t.live.NewCommitSize() // beyond its limit, files are only counted for the refusal
 	restore := func(a *Add) {
 		delete(removers, action.CanonicalPath(a.Path))
 		r.result.FilesRestored++
 		r.result.BytesRestored += a.Size
 		a.DataChange = true
-		if size.Add(a) {
+		if size.AddFile(a) {
 			adds = append(adds, a)
 		}
 	}
@@ -161,7 +162,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		r.result.FilesRemoved++
 		r.result.BytesRemoved += a.Size
 		removal := a.Removal(&at, true)
-		if size.Add(removal) && !r.o.DryRun {
+		if size.AddFile(removal) && !r.o.DryRun {
 			removed = append(removed, a.Path)
 			txn.Actions = append(txn.Actions, removal)
 		}
@@ -169,6 +170,10 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove)
 	if err != nil {
 		return nil, err
+	}
+	if r.result.FilesRestored+r.result.FilesRemoved > 0 || r.result.DefinitionChanged { // otherwise nothing is committed
+		size.Add(definitions...)
+		size.Add(r.describe())
 	}
 	if err := size.Err(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -261,5 +262,24 @@ func TestModesWithUnpublishedWinners(t *testing.T) {
 			_, err = c.Commit(ctx, txn)
 			wantError(t, err, tt.want)
 		})
+	}
+}
+
+func TestACommitBeyondTheLimitIsNotStaged(t *testing.T) {
+	server := ucserver.New(t)
+	_, folder := newTable(t, server)
+	store := open(t, client(t, server, ClientOptions{}), folder)
+	table, err := deltaskip.Open(ctx, store, deltaskip.Options{Log: deltalog.Options{MaxCommitBytes: 2000}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	o := deltaskip.AppendOptions{UserMetadata: strings.Repeat("x", 2000)}
+	_, err = deltaskip.AppendRowsWith(ctx, table, o, []struct{ ID int64 }{{1}})
+	if !errors.Is(err, action.ErrLimit) {
+		t.Errorf("got %v", err)
+	}
+	for e := range folder.List(ctx, deltalog.Dir+"/_staged_commits", "") {
+		t.Errorf("%s is staged", e.Name)
 	}
 }

@@ -211,6 +211,9 @@ type Committed struct {
 // [*TransactionError]; one that matches [ErrCleanedUp], [ErrOvertaken] or [ErrSpark]; a [*RetriesExhaustedError]; and
 // one that wraps ctx.Err() or comes from the store.
 //
+// Commit writes no commit beyond the log's [deltalog.Options].MaxCommitBytes, because other writers couldn't read it.
+// The error then matches [action.ErrLimit]. Split the transaction, or raise the limit in all programs.
+//
 // Commit makes sure that the transaction's files exist if a vacuum may have deleted them: after a pause, after a VACUUM
 // in the log, for a restore, and if they are half an hour old, or half as old as the table's retention. That takes a
 // request for each file. If one is missing, or a VACUUM is deleting it, the error matches [ErrFilesGone]. To learn of

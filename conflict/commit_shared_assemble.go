@@ -40,16 +40,18 @@ func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*collect
 	defer v.version.release()
 	checking, cancel := context.WithTimeout(ctx, k.c.writer.Timeout(checkTime))
 	defer cancel()
+	room := int(min(maxSharedBytes, k.c.maxCommitBytes()))
 	for _, p := range k.pending {
 		switch {
 		case !p.ready(head):
+		case k.mostOffers > 0 && v.decided() == k.mostOffers:
 		case p.refusal != "":
 			v.refuse(p, p.refusal)
-		case v.hasRoomFor(p) && checking.Err() == nil:
+		case v.hasRoomFor(p, room) && checking.Err() == nil:
 			v.take(checking, p)
 		}
 	}
-	if len(v.accepted)+len(v.refused) == 0 || ctx.Err() != nil {
+	if v.decided() == 0 || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	v.singles = min(k.singles+1, maxSingles)
@@ -69,9 +71,12 @@ func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*collect
 	return v, err
 }
 
-func (v *collection) hasRoomFor(p *pendingOffer) bool {
+// decided returns how many offers the version decides.
+func (v *collection) decided() int { return len(v.accepted) + len(v.refused) }
+
+func (v *collection) hasRoomFor(p *pendingOffer, bytes int) bool {
 	return len(v.accepted) == 0 ||
-		v.version.size+len(p.members) <= maxSharedMembers && v.bytes+len(p.data) <= maxSharedBytes
+		v.version.size+len(p.members) <= maxSharedMembers && v.bytes+len(p.data) <= bytes
 }
 
 func (v *collection) refuse(p *pendingOffer, reason string) {

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -54,6 +55,8 @@ type collector struct {
 	settled map[offerName]bool // decided offers that listings may still show
 	singles int                // see maxSingles
 	losses  int                // races since its last version
+	// mostOffers limits the offers that the next version decides, after one was too large. 0 means no limit.
+	mostOffers int
 	// hurried says that the last round has lost a race, or was woken by an offer of this process. Being fast then
 	// matters more than having the newest offers of others.
 	hurried bool
@@ -332,6 +335,9 @@ func (k *collector) write(ctx context.Context, v *collection, confirmation int64
 	}
 	k.background.Go(c.line.Committing(ctx, true))
 	_, err := cg.write(ctx, t, max(v.calls, 1))
+	if commitsize.Exceeded(err) {
+		return k.shrink(v, err)
+	}
 	c.sharing.noteSync(cg.id, err)
 	if errors.Is(err, logstore.ErrExists) ||
 		errors.Is(err, logstore.ErrOutcomeUnknown) && !errors.Is(err, logstore.ErrNotDurable) {
@@ -355,6 +361,7 @@ func (k *collector) write(ctx context.Context, v *collection, confirmation int64
 	k.active, k.held = k.wrote, 0
 	k.singles = v.singles
 	k.losses = 0
+	k.mostOffers = 0
 	c.writer.Collected(k.wrote)
 	for _, p := range slices.Concat(v.accepted, v.refused) {
 		p.decided = true

@@ -160,7 +160,7 @@ func (g *commitGroup) fillOffer(ctx context.Context, o *ownOffer) error {
 		if err != nil {
 			return err
 		}
-		if size := len(body) + len(part); size > maxOfferBody {
+		if size := len(body) + len(part); size > g.c.offerRoom() {
 			return offerTooLarge(int64(size))
 		}
 		body = append(body, part...)

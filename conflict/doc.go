@@ -194,3 +194,5 @@ package conflict
 //     [Committer.DataFiles] promise that they reuse no name.
 //  16. When Commit has returned, nothing that its caller does with the transaction has any effect. A group committer
 //     copies the transaction (transaction_copy.go), and stops calling its FindRow (commit_finder.go).
+//  17. A committer writes no commit beyond its log's MaxCommitBytes. It refuses a transaction for its size only if the
+//     transaction is too large for a version of its own (commit_size.go).

@@ -117,6 +117,9 @@ func (w *Winner) Version() int64 {
 
 // Commit returns the contents of the commit file for version r.Version: r.Actions as lines of JSON. It returns nil
 // unless the outcome is [Clear].
+//
+// No limit applies here, because the caller writes the commit. Don't write one that is longer than the MaxCommitBytes
+// of the table's other programs ([deltalog.Options], 1 GiB by default): it stops their open tables and committers.
 func (r Result) Commit() []byte {
 	if r.Outcome != Clear {
 		return nil

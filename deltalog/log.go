@@ -22,7 +22,8 @@ type Options struct {
 	Workers        int // goroutines that read and decode in parallel; 0 means GOMAXPROCS, up to 8
 	MaxActionBytes int // bytes of one line of a commit; 0 means [action.DefaultMaxBytes]. A longer line is an error.
 	// MaxCommitBytes limits a commit that is read as a whole (Log.Commit, not snapshots); 0 means 1 GiB. A larger
-	// one is an error.
+	// one is an error. So committers and tables refuse to write a larger one, with an error that matches
+	// [action.ErrLimit]. Give all programs that use a table the same limit.
 	MaxCommitBytes int64
 	Checkpoint     checkpoint.Options
 }

@@ -195,6 +195,8 @@ func (a *attempt) afterFailedWrite(ctx context.Context, b *batch, err error) err
 		errors.Is(err, deltaskip.ErrKeyType),
 		errors.Is(err, deltaskip.ErrAppendOnly):
 		err = fatalf("the table rejects the messages: %w", err)
+	case isTooLarge(err):
+		return fatalf("the messages change too many files: %w", err)
 	case errors.Is(err, deltaskip.ErrConflict): // perhaps with a new note, which is no failure
 	default:
 		return err

@@ -7,7 +7,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 )
 
 // These errors end [Sink.Run], or stop one table of a [Fleet], because they need a person's decision.
@@ -35,6 +37,13 @@ func isFatal(err error) bool {
 		errors.Is(err, kerr.GroupAuthorizationFailed) ||
 		errors.Is(err, kerr.FencedInstanceID) ||
 		errors.Is(err, kerr.InvalidSessionTimeout)
+}
+
+// isTooLarge reports whether the table has refused to write a commit for its size. A commit that is too large to be
+// read counts as corrupt, and the next attempt opens the table after it.
+func isTooLarge(err error) bool {
+	limit, ok := errors.AsType[*action.LimitError](err)
+	return ok && limit.Option == "MaxCommitBytes" && !errors.Is(err, deltalog.ErrCorrupt)
 }
 
 // A misfit says why one message doesn't fit the table. The message becomes a dead letter, and the attempt goes on.

@@ -77,7 +77,7 @@ func execute(ctx context.Context, a *base.App, args []string) int {
 		fmt.Fprintf(stderr, "deltaskip: %s\n", base.OneLine(err))
 		return exitUsage
 	default:
-		fmt.Fprintf(stderr, "deltaskip: %s\n", base.OneLine(err))
+		fmt.Fprintf(stderr, "deltaskip: %s\n", base.OneLine(base.WithLimitFlag(err)))
 		return exitError
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -101,4 +102,43 @@ func vectorFileOf(t *testing.T) []byte {
 		t.Fatal(err)
 	}
 	return files[0].Data
+}
+
+func TestCommandsKeepTheLimitOfACommit(t *testing.T) {
+	rows := "id,p\n"
+	for p := range 20 {
+		rows += fmt.Sprintf("1,%d\n2,%[1]d\n", p)
+	}
+	s := newSandbox(t, map[string]string{"rows.csv": rows})
+	s.run("append t rows.csv --create --partition-by p "+withVectors+
+		" --property delta.dataSkippingNumIndexedCols=0", exitDone)
+	s.run("checkpoint t", exitDone) // so that no command reads that commit
+	before := s.files()
+	refused := func(line string, limit int) {
+		t.Helper()
+		s.run(fmt.Sprintf("%s --limit MaxCommitBytes=%d", line, limit), exitError,
+			"not committed", fmt.Sprint(limit), "--limit MaxCommitBytes=N")
+		if !slices.Equal(s.files(), before) {
+			t.Fatalf("%s has left files", line)
+		}
+	}
+	refused("append t rows.csv", 3000)
+	refused("alter t --change-type 'id string' --rewrite", 3000)
+	for _, mode := range []string{" --dry-run", " --yes"} {
+		refused("restore t --version 0"+mode, 3000)
+		refused("overwrite t rows.csv"+mode, 3000)
+		// The removes alone would fit.
+		refused("delete t --where 'id = 1'"+mode, 8000)
+		refused("update t --where 'id = 1' --set id=3"+mode, 8000)
+	}
+	s.run("delete t --where 'id < 3' --dry-run --limit MaxCommitBytes=8000", exitDone)
+
+	s.run("alter t --set delta.dataSkippingNumIndexedCols=32", exitDone)
+	s.run("stats t --recompute --yes --limit MaxCommitBytes=3000", exitDone)
+	s.run("stats t --recompute --yes", exitDone, "No file needs new statistics")
+	for _, commit := range orPanic(filepath.Glob("t/_delta_log/*.json"))[2:] {
+		if size := len(readText(t, commit)); size > 3000 {
+			t.Errorf("%s has %d bytes", commit, size)
+		}
+	}
 }

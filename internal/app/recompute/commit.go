@@ -19,15 +19,16 @@ import (
 
 var (
 	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
-	tableOps       = bridge.Of[bridge.Alterations[deltaskip.Table, deltaskip.Transaction]]()
+	tableOps       = bridge.Of[bridge.Alterations[deltaskip.Table, deltaskip.Transaction, deltaskip.Committed]]()
 	transactionOps = bridge.Of[bridge.Transactions[deltaskip.Transaction, ledger.Basis]]()
 )
 
 var errColumnsChanged = errors.New(
 	"another writer has changed the table's columns, or replaced the table: run the command again")
 
-// commit empties the batch. A commit leaves out the files that other writers change at the last moment. Those that are
-// still in the table go into a further commit, for which no row is read again. Each commit has at least one file.
+// commit empties the batch. A commit leaves out the files that other writers change at the last moment, and those
+// that would make it too large. Those that are still in the table go into a further commit, for which no row is read
+// again. Each commit has at least one file.
 func (r *repair) commit(ctx context.Context) error {
 	for len(r.batch.files) > 0 {
 		before := r.result.Commits
@@ -55,9 +56,8 @@ func (r *repair) attempt(ctx context.Context, txn *deltaskip.Transaction) error 
 	parameters := map[string]string{"predicate": operation.List(r.Predicates...)}
 	txn.CommitInfo = operation.Info("COMPUTE STATS", parameters, nil)
 	operation.PreservesRowIDs(txn.CommitInfo, txn.Metadata)
-	tableOps.AddAgain(txn, adds)
 	transactionOps.YieldFiles(txn)
-	committed, err := r.table.Commit(ctx, txn)
+	committed, adds, err := tableOps.CommitAgain(r.table, ctx, txn, adds)
 	// Another writer may have logged an add that breaks a rule, such as one that needs a missing table feature.
 	if refusal, ok := errors.AsType[*conflict.TransactionError](err); ok && r.batch.has(refusal.Path) {
 		r.refuse(refusal.Path, errors.New(refusal.Reason))

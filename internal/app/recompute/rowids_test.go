@@ -99,8 +99,8 @@ func TestFileThatGetsRowIDsMeanwhileIsLeft(t *testing.T) {
 			txn, err := table.Begin(t.Context())
 			f.check(err)
 			txn.CommitInfo = operation.Info("ROW TRACKING BACKFILL", nil, nil)
-			tableOps.AddAgain(txn, slices.DeleteFunc(f.adds(), func(a *action.Add) bool { return a.BaseRowID != nil }))
-			_, err = table.Commit(t.Context(), txn)
+			unnumbered := slices.DeleteFunc(f.adds(), func(a *action.Add) bool { return a.BaseRowID != nil })
+			_, _, err = tableOps.CommitAgain(table, t.Context(), txn, unnumbered)
 			f.check(err)
 		})
 		if err != nil || result.Repaired != 0 || result.Left != 1 {

@@ -203,9 +203,9 @@ type Matchers[Matcher, File, Hit, Hulls any] struct {
 }
 
 // Alterations has functions of package deltaskip, by which the command commits new statistics.
-type Alterations[Table, Transaction any] struct {
-	OnNewest func(t *Table, ctx context.Context, attempt func(context.Context, *Transaction) error) error
-	AddAgain func(*Transaction, []*action.Add)
+type Alterations[Table, Transaction, Committed any] struct {
+	OnNewest    func(t *Table, ctx context.Context, attempt func(context.Context, *Transaction) error) error
+	CommitAgain func(*Table, context.Context, *Transaction, []*action.Add) (Committed, []*action.Add, error)
 }
 
 // Structs has a function of package records, by which upserts and updates of structs notice missing fields.

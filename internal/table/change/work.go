@@ -42,7 +42,7 @@ type Work struct {
 	takesMatches  bool // it removes every matching row, and no program sees its adds: see [execution.need]
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes
 	// tried makes the work a dry run, unless it is nil: see [DryRun].
-	tried func(ctx context.Context, v *View, part []File, first bool) (removed []File, err error)
+	tried func(ctx context.Context, v *View, part []File, first bool) ([]TriedFile, error)
 	// update takes the place of Find, unless it is nil.
 	update *update
 	// loaded are new rows that were written before the work began. Their files belong to the operation.

@@ -58,7 +58,7 @@ func (c *compactor) beginKnown(ctx context.Context, o Options) error {
 	c.o = withDefaults(o, c.schema)
 	c.fixedMemory = o.MemoryBytes != 0 && !c.automatic
 	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
-	c.mostFiles = commitFiles(c.table.Cache.Work())
+	c.mostFiles = min(commitFiles(c.table.Cache.Work()), filesWithin(c.table.MaxCommitBytes()))
 	if o.Workers <= 0 {
 		c.o.Workers = min(runtime.GOMAXPROCS(0), max(workersIn(c.o.MemoryBytes), budget.LeastFiles))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -28,6 +29,11 @@ func (c *compactor) commit(ctx context.Context, groups []*group) error {
 		return err
 	}
 	defer c.place.BeginWait()() // the table may be paused
+	return c.commitAt(ctx, at, groups)
+}
+
+// commitAt commits groups that follow the version of a transaction. It takes several commits if one would be too large.
+func (c *compactor) commitAt(ctx context.Context, at *conflict.Transaction, groups []*group) error {
 	repeat := false
 	attempt := func() error {
 		repeat = false
@@ -63,7 +69,15 @@ func (c *compactor) commit(ctx context.Context, groups []*group) error {
 		at = next
 		return err
 	}
-	return retry.Policy{}.Do(ctx, attempt, func(error) bool { return repeat })
+	err := retry.Policy{}.Do(ctx, attempt, func(error) bool { return repeat })
+	if !commitsize.Exceeded(err) || len(groups) == 1 {
+		return err
+	}
+	half := len(groups) / 2
+	if err := c.commitAt(ctx, at, groups[:half]); err != nil {
+		return err
+	}
+	return c.commitAt(ctx, at, groups[half:])
 }
 
 const (

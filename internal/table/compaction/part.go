@@ -25,6 +25,16 @@ var (
 	}
 )
 
+// filesWithin returns how many files a commit of some bytes can usually merge. If the estimate is too high, the groups
+// are committed in halves. A single group can't be split, so the estimate is about three times the usual text.
+func filesWithin(commitBytes int64) int {
+	const (
+		textBytes = 1 << 10
+		least     = 2
+	)
+	return int(min(max(commitBytes/textBytes, least), math.MaxInt32))
+}
+
 // leastCensusBytes lets a census have a few thousand files, whatever the limits are.
 const leastCensusBytes = 1 << 20
 

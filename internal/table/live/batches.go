@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 )
 
 // Batches gives one call of a user the right answer about its numbered batches.
@@ -68,7 +69,8 @@ func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refu
 	switch {
 	case errors.Is(err, conflict.ErrAlreadyCommitted):
 		return err
-	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction):
+	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction),
+		commitsize.Exceeded(err):
 		return refusal
 	}
 	// Callers must not take the refusal for final, so it is only quoted.

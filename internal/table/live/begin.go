@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -158,7 +159,7 @@ func (s *State) filesAt(
 
 // selectionFailure returns the error of a selection for the user.
 func selectionFailure(err error) error {
-	if _, refused := errors.AsType[*tooManyFiles](err); refused {
+	if commitsize.Exceeded(err) {
 		return errtext.Errorf("deltaskip: %w", err)
 	}
 	return errtext.Errorf("deltaskip: finding the files that may match: %w", err)

@@ -3,59 +3,59 @@ package live
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// A CommitSize sums the file actions of a planned commit, so that a job can refuse to exceed MaxCommitBytes. Such a
-// commit would stop every other open table with the same limit: none could follow the log past it, or check against it.
+// A CommitSize sums some actions of a planned commit. The committer has the last word on a commit's size. A job uses
+// this lower bound to refuse before it has spent memory on millions of files, and in a dry run.
 type CommitSize struct {
-	limit   int64
-	bytes   int64
-	actions int64
-	line    []byte // scratch
+	limit int64
+	bytes int64
+	files int64
+	line  []byte // scratch
+}
+
+// MaxCommitBytes returns the limit of the table's log. [Versions] without a log leave it to their committer.
+func (t *Table) MaxCommitBytes() int64 {
+	if v, ok := t.versions.(interface{ Log() *deltalog.Log }); ok {
+		return logOps.Options(v.Log()).MaxCommitBytes
+	}
+	return math.MaxInt64
 }
 
 // NewCommitSize returns the size of an empty commit.
-func (s *State) NewCommitSize() *CommitSize {
-	return &CommitSize{limit: logOps.Options(s.log).MaxCommitBytes}
+func (t *Table) NewCommitSize() *CommitSize { return &CommitSize{limit: t.MaxCommitBytes()} }
+
+// AddFile counts the actions for one file, and reports whether the commit still fits.
+func (c *CommitSize) AddFile(actions ...action.Action) (fits bool) {
+	c.files++
+	c.Add(actions...)
+	return c.bytes <= c.limit
 }
 
-// Add counts an action, and reports whether the commit still fits.
-func (c *CommitSize) Add(a action.Action) (fits bool) {
-	c.line = action.Append(c.line[:0], a)
-	c.actions++
-	c.bytes += int64(len(c.line) + len("\n"))
-	return c.bytes <= c.limit
+// Add counts other actions.
+func (c *CommitSize) Add(actions ...action.Action) {
+	for _, a := range actions {
+		c.line = action.Append(c.line[:0], a)
+		c.bytes += int64(len(c.line) + len("\n"))
+	}
 }
 
 // Err returns the refusal of a commit that doesn't fit, or nil.
 func (c *CommitSize) Err() error {
-	if c.bytes <= c.limit {
-		return nil
+	if err := commitsize.Check(c.bytes, c.limit); err != nil {
+		return fmt.Errorf("not committed: changing %d files takes %w", c.files, err)
 	}
-	return &tooManyFiles{files: c.actions, limit: &action.LimitError{
-		What: "a commit", Size: c.bytes, Unit: "bytes", Max: c.limit, Option: "MaxCommitBytes",
-	}}
+	return nil
 }
-
-// tooManyFiles is the refusal of a job whose commit would exceed a limit.
-type tooManyFiles struct {
-	files int64
-	limit *action.LimitError
-}
-
-func (e *tooManyFiles) Error() string {
-	return fmt.Sprintf("changing %d files takes %v: change fewer files at a time, "+
-		"or raise the limit for every program that uses the table", e.files, e.limit)
-}
-
-func (e *tooManyFiles) Unwrap() error { return e.limit }
 
 // checkRemoves refuses to remove the files of which all rows match, if the commit would be too large. It keeps no file,
 // so the refusal costs no memory. It counts neither tags nor other actions, so it never refuses a commit that fits.
@@ -65,7 +65,7 @@ func (s *State) checkRemoves(ctx context.Context, version int64, program *vector
 		return err
 	}
 	defer snapshot.Close() // only read: nothing is lost when closing fails
-	size := s.NewCommitSize()
+	size := &CommitSize{limit: logOps.Options(s.log).MaxCommitBytes}
 	err = fileindex.List(ctx, snapshot, program, func(f *storedadds.File, verdict vectorized.Verdict) error {
 		if verdict != vectorized.All {
 			return nil
@@ -74,7 +74,7 @@ func (s *State) checkRemoves(ctx context.Context, version int64, program *vector
 			Path: f.Path, Size: f.Size, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector,
 			BaseRowID: f.BaseRowID, DefaultRowCommitVersion: f.DefaultRowCommitVersion,
 		}
-		size.Add(params.File{Add: add}.Remove())
+		size.AddFile(params.File{Add: add}.Remove())
 		return nil
 	})
 	if err != nil {

@@ -315,13 +315,17 @@ func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files 
 	work.Find = func(context.Context, *change.View, change.File, func(*datafile.Rows) error) (change.Marks, error) {
 		return change.Marks{}, nil
 	}
-	tried := func(_ context.Context, _ *change.View, part []change.File, first bool) ([]change.File, error) {
+	tried := func(_ context.Context, _ *change.View, part []change.File, first bool) ([]change.TriedFile, error) {
 		if first {
 			files = 0
 		}
 		files += len(part)
 		afterPart()
-		return part, nil
+		changed := make([]change.TriedFile, len(part))
+		for i, f := range part {
+			changed[i].File = f
+		}
+		return changed, nil
 	}
 	//lint:ignore SA1019 the command makes its dry runs like this
 	_, err = table.Change(t.Context(), change.DryRun(work, tried), deltaskip.ChangeOptions{})

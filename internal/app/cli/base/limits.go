@@ -1,12 +1,14 @@
 package base
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/rows"
@@ -35,6 +37,15 @@ func (l *Limits) byName() map[string]any {
 
 // LimitNames returns the names that --limit takes, in order.
 func LimitNames() []string { return slices.Sorted(maps.Keys(new(Limits).byName())) }
+
+// WithLimitFlag adds the flag to an error about a limit that --limit can raise.
+func WithLimitFlag(err error) error {
+	limit, ok := errors.AsType[*action.LimitError](err)
+	if !ok || !slices.Contains(LimitNames(), limit.Option) {
+		return err
+	}
+	return fmt.Errorf("%w (--limit %s=N)", err, limit.Option)
+}
 
 // Set implements [pflag.Value].
 func (l *Limits) Set(text string) error {

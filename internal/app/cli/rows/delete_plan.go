@@ -17,7 +17,8 @@ type plannedFile struct {
 	change.File
 	marks   change.Marks
 	rows    int64
-	removed bool // no row would be left
+	live    int64 // rows before the change
+	removed bool  // no row would be left
 }
 
 // planDelete finds the rows that work would delete, and visits each file that has some. It runs the work itself, with
@@ -43,12 +44,12 @@ func (a *app) planDelete(
 		return change.Marks{}, err
 	}
 	var out *deleteJSON
-	sumUp := func(ctx context.Context, v *change.View, part []change.File, first bool) ([]change.File, error) {
+	sumUp := func(ctx context.Context, v *change.View, part []change.File, first bool) ([]change.TriedFile, error) {
 		defer clear(found)
 		if first {
 			out = &deleteJSON{DryRun: true, Version: v.Txn.ReadVersion}
 		}
-		var changed []change.File
+		var changed []change.TriedFile
 		for _, f := range part {
 			planned := found[f.Key()]
 			if planned.rows <= 0 {
@@ -58,7 +59,8 @@ func (a *app) planDelete(
 				return nil, err
 			}
 			out.count(v, planned)
-			changed = append(changed, f)
+			isMarked := !planned.removed && !planned.rewritten(v)
+			changed = append(changed, change.TriedFile{File: f, LiveRows: planned.live, IsMarked: isMarked})
 		}
 		return changed, nil
 	}
@@ -78,6 +80,7 @@ func planFile(ctx context.Context, v *change.View, f change.File, marks change.M
 	if marks.All {
 		planned.rows = live
 	}
+	planned.live = live
 	planned.removed = planned.rows == live
 	return planned, err
 }

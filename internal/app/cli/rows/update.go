@@ -268,7 +268,10 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 		}
 		planned.RowsReplaced += old.NumRows()
 	}
-	return planned, nil
+	if u.DryRun && planned.RowsReplaced > 0 { // an update removes the old rows, so it gets the refusals of a delete
+		_, err = u.tryDelete(ctx, u.table, change.OwnDeletion(conflict.Read{SQL: u.where}))
+	}
+	return planned, err
 }
 
 func (u *updating) check(rules *datafile.Table, old arrow.RecordBatch) error {
