@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
@@ -129,7 +130,7 @@ func (c *Collector) await(ctx context.Context, own *collected) (Committed, error
 	}
 	c.queue.Join(own) // the queue is never closed
 	if limited {
-		defer time.AfterFunc(time.Until(deadline), func() { c.queue.Hurry(own) }).Stop()
+		defer alarm.AfterFunc(time.Until(deadline), func() { c.queue.Hurry(own) }).Stop()
 	}
 	select {
 	case <-own.done:

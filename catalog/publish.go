@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -346,7 +347,7 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	p := &s.publisher
 	close(p.closing)
-	timer := time.AfterFunc(lastWork, p.cancel)
+	timer := alarm.AfterFunc(lastWork, p.cancel)
 	p.running.Wait()
 	timer.Stop()
 	p.cancel()

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -81,8 +82,8 @@ type overwriteWatch struct {
 	comparing *semaphore.Weighted // held during a comparison
 
 	mu       sync.Mutex
-	busy     bool        // a comparison is planned, or running
-	timer    *time.Timer // of the planned one
+	busy     bool         // a comparison is planned, or running
+	timer    *alarm.Timer // of the planned one
 	own      []*ownCommit
 	compared time.Time // when the last comparison began; before the first one, when the first commit was written
 }
@@ -141,7 +142,7 @@ func (w *overwriteWatch) schedule() {
 	w.busy = true
 	w.running.Add(1)
 	if w.c.o.Clock == retry.Machine {
-		w.timer = time.AfterFunc(compareEvery, w.tick)
+		w.timer = alarm.AfterFunc(compareEvery, w.tick)
 		return
 	}
 	go func() {

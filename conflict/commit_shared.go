@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/interval"
 )
 
@@ -161,7 +162,7 @@ func (s *sharing) close() {
 	s.closed = true
 	s.mu.Unlock()
 	if r, _ := s.localCollector(); r != nil {
-		defer time.AfterFunc(closeTimeout, r.cancel).Stop()
+		defer alarm.AfterFunc(closeTimeout, r.cancel).Stop()
 	}
 	s.running.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
@@ -122,7 +123,7 @@ func (c *Committer) startCollector(singles int) {
 		if err != nil {
 			c.checker.observe(ctx, CollectorFailed{Err: err})
 		}
-		defer time.AfterFunc(closeTimeout, cancel).Stop()
+		defer alarm.AfterFunc(closeTimeout, cancel).Stop()
 		k.takeListing()
 		k.background.Wait()
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -138,7 +139,7 @@ func (c *Committer) answerTime(p *pacer, bytes int) time.Duration {
 type doubtLimit struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // nil unless a write is in doubt
+	timer  *alarm.Timer // nil unless a write is in doubt
 }
 
 // within returns the context for the group's requests.
@@ -153,7 +154,7 @@ func (d *doubtLimit) within(ctx context.Context) (_ context.Context, release fun
 // begin starts the time, unless an earlier write of the same version has done so, or limit is 0.
 func (d *doubtLimit) begin(limit time.Duration) {
 	if d.ctx != nil && d.timer == nil && limit > 0 {
-		d.timer = time.AfterFunc(limit, func() { d.cancel(errTimedOut) })
+		d.timer = alarm.AfterFunc(limit, func() { d.cancel(errTimedOut) })
 	}
 }
 

@@ -3,6 +3,8 @@ package gather
 import (
 	"slices"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 )
 
 // StalledAfter is how long a group may hold up other calls. It is far longer than a healthy group takes. A group may
@@ -12,7 +14,7 @@ const StalledAfter = time.Minute
 // commit commits the current group. If that stalls, the calls behind it move to the spare queue.
 func (q *Queue[T]) commit(group []T) Outcome[T] {
 	if q.Spare != nil {
-		defer time.AfterFunc(StalledAfter, q.divertWaiting).Stop()
+		defer alarm.AfterFunc(StalledAfter, q.divertWaiting).Stop()
 	}
 	return q.Commit(group)
 }

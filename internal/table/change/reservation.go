@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
@@ -36,9 +37,9 @@ type reservation struct {
 	*footprint
 	all      *reservations
 	released chan struct{}
-	granted  bool        // all.mu guards it
-	heldBack bool        // its call waits for another reservation, and then commits
-	expiry   *time.Timer // nil until the function runs
+	granted  bool         // all.mu guards it
+	heldBack bool         // its call waits for another reservation, and then commits
+	expiry   *alarm.Timer // nil until the function runs
 }
 
 // ask puts a reservation at the end of the line. The caller releases it.
@@ -123,7 +124,7 @@ func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *re
 // limitTo ends the reservation if the function takes much longer than its last run. It may be waiting for a call that
 // is held back.
 func (r *reservation) limitTo(lastRun time.Duration) {
-	r.expiry = time.AfterFunc(gather.ReservationTime(lastRun), r.leaveLine)
+	r.expiry = alarm.AfterFunc(gather.ReservationTime(lastRun), r.leaveLine)
 }
 
 // keep undoes limitTo when the function has returned, and reports whether that was in time.
@@ -180,7 +181,7 @@ func (s *reservations) beginCommit(isAppend bool) (end func()) {
 		delete(s.commits, ended)
 		close(ended)
 	}
-	stall := time.AfterFunc(gather.StalledAfter, forget)
+	stall := alarm.AfterFunc(gather.StalledAfter, forget)
 	return func() {
 		if stall.Stop() {
 			forget()

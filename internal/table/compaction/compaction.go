@@ -130,9 +130,9 @@ type compactor struct {
 
 	// If rows are sorted:
 	sortedBy  []*schema.Column
-	byKey     bool         // these columns are the declared key, and not the clustering columns
-	order     string       // see orderName
-	trailRoom atomic.Int64 // see trail
+	byKey     bool          // these columns are the declared key, and not the clustering columns
+	order     string        // see orderName
+	trailRoom *atomic.Int64 // see trail. Trails outlast the compactor, and must not keep its table alive
 
 	automatic bool            // files are chosen as by [Auto]
 	current   bool            // the program's own commits keep the table up to date
@@ -330,6 +330,7 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	}()
 	lease, memory := c.reserve(groups)
 	defer lease.Release()
+	c.trailRoom = new(atomic.Int64)
 	c.trailRoom.Store(c.o.MemoryBytes / 4)
 	c.merging = min(c.o.Workers, len(groups))
 	share := memory / int64(c.merging)

@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"sync"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 )
 
 // maxDeferral is how long a table may stay open without its first poll. Other engines may have left many small files.
@@ -23,8 +25,8 @@ type Deferral struct {
 
 	mu    sync.Mutex
 	ended bool
-	first *int64      // the version of the first call
-	timer *time.Timer // nil unless it was started, and not stopped
+	first *int64       // the version of the first call
+	timer *alarm.Timer // nil unless it was started, and not stopped
 }
 
 // Ended reports whether to call [Auto.After] for a version. added is how many files the process has committed so far.
@@ -36,7 +38,7 @@ func (d *Deferral) Ended(version, added int64) bool {
 	}
 	d.ended = d.ended || !defers(*d.first, added) || version >= *d.first+pollEvery
 	if !d.ended && d.timer == nil {
-		d.timer = time.AfterFunc(maxDeferral, d.expire)
+		d.timer = alarm.AfterFunc(maxDeferral, d.expire)
 	}
 	return d.ended
 }

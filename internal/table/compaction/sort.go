@@ -123,7 +123,7 @@ func chooseRuns(files []*file, memory int64) (runs [][]*file, others []*file) {
 
 func (s *sorter) sort(sorted [][]*file, unsorted []*action.Add) error {
 	defer s.release()
-	s.moves = newMoves(s.o.TempDir, &s.trailRoom)
+	s.moves = newMoves(s.o.TempDir, s.trailRoom)
 	s.g.moves = s.moves
 	s.bytesRead = 0
 	if err := s.makeRuns(unsorted); err != nil {

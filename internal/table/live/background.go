@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 )
 
@@ -73,7 +74,7 @@ func (b *background) close() {
 		if last := b.last.Load(); j.final && last > 0 {
 			j.Request(last)
 		}
-		defer time.AfterFunc(j.grace, j.cancel).Stop()
+		defer alarm.AfterFunc(j.grace, j.cancel).Stop()
 	}
 	for _, j := range b.jobs {
 		j.Wait()
@@ -130,7 +131,7 @@ func (j *Job) next() (version int64, ok bool) {
 // Finish waits for a job as [State.Close] does. A job that commits has to end before that. j may be nil.
 func (j *Job) Finish() {
 	if j != nil {
-		defer time.AfterFunc(j.grace, j.cancel).Stop()
+		defer alarm.AfterFunc(j.grace, j.cancel).Stop()
 		j.Wait()
 		j.cancel()
 	}

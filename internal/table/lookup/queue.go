@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
@@ -148,7 +149,7 @@ func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 		close(c.taken)
 	}
 	freeLane := sync.OnceFunc(func() { <-q.lanes })
-	overdue := time.AfterFunc(laneTime, freeLane)
+	overdue := alarm.AfterFunc(laneTime, freeLane)
 	go func() {
 		g.err = guard.Call(func() error { return g.run(host.Shared(ctx, q.Opened)) })
 		cancel()
