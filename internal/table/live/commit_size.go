@@ -52,7 +52,7 @@ func (c *CommitSize) Add(actions ...action.Action) {
 // Err returns the refusal of a commit that doesn't fit, or nil.
 func (c *CommitSize) Err() error {
 	if err := commitsize.Check(c.bytes, c.limit); err != nil {
-		return fmt.Errorf("not committed: changing %d files takes %w", c.files, err)
+		return fmt.Errorf("not committed: changing %d files takes at least %w", c.files, err)
 	}
 	return nil
 }

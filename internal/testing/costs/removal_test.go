@@ -243,9 +243,13 @@ func TestRemovesBeyondTheLimitOfACommitAreRefused(t *testing.T) {
 	if _, err := tryDeletion(t, limited(mib), func() {}); !errors.Is(err, action.ErrLimit) {
 		t.Errorf("the dry run got %v", err)
 	}
-	done := must(limited(refusal.Size).Delete(t.Context(), "true"))
-	if size := done.Committed.Written.Entry.Size; done.Version != 2 || size < refusal.Size {
-		t.Errorf("version %d has %d bytes, and the refusal counted %d", done.Version, size, refusal.Size)
+	// The early refusal counts a lower bound. So with that limit, it is the committer that refuses.
+	_, err = limited(refusal.Size).DeleteWith(t.Context(), "true", o)
+	if !errors.Is(err, action.ErrLimit) || !searched {
+		t.Fatalf("got %v; searched: %t", err, searched)
+	}
+	if done := must(limited(2*refusal.Size).Delete(t.Context(), "true")); done.Version != 2 {
+		t.Errorf("got version %d", done.Version)
 	}
 }
 
