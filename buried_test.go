@@ -435,7 +435,7 @@ func TestASearchDoesNotFindAWriteBehindACheckpoint(t *testing.T) {
 		burialMoments["before the listing"](b)
 		s, err := conflict.FindTransaction(t.Context(), b.log(), lateID, conflict.FindOptions{})
 		b.must(err)
-		if s.Commit != nil || !slices.Contains(s.Gone, deltalog.Range{First: buriedVersion, Last: buriedVersion}) {
+		if s.Commit != nil || !slices.Equal(s.Gone, []deltalog.Range{{First: 0, Last: buriedVersion}}) {
 			t.Errorf("%+v", s)
 		}
 	})

@@ -19,14 +19,13 @@ const (
 	copiedNewest   = 10
 )
 
-// newCleanedLog returns a log whose commits begin at a version. Each has that version as its id, and a timestamp.
+// newCleanedLog returns a log whose commits begin at a version. Each has that version as its id.
 func newCleanedLog(t *testing.T, oldest int64) *burial {
 	b := newBurial(t)
 	for version := int64(2); version <= copiedNewest; version++ {
 		info := &action.CommitInfo{}
 		info.SetString("txnId", fmt.Sprint(version))
-		info.SetInt("timestamp", time.Now().UnixMilli())
-		b.write(version, info, file(0))
+		b.write(version, info, fileNamed(fmt.Sprint(version)))
 		if version%copiedInterval == 0 {
 			state, err := b.snapshot().State(t.Context())
 			b.must(err)
@@ -50,8 +49,8 @@ func (b *burial) copyOver(duration time.Duration, seed uint64) {
 	time.Sleep(duration)
 }
 
-// forEachCopy calls a test with logs that were copied at some age. oldest is the version of the oldest commit.
-func forEachCopy(t *testing.T, age time.Duration, test func(b *burial, oldest int64)) {
+// forEachCopy calls a test with logs that were just copied. oldest is the version of the oldest commit.
+func forEachCopy(t *testing.T, test func(b *burial, oldest int64)) {
 	const seeds = 8
 	for _, oldest := range []int64{copiedInterval - 2, copiedInterval, copiedInterval + 1} {
 		for _, duration := range []time.Duration{time.Second, 5 * time.Hour} {
@@ -59,7 +58,6 @@ func forEachCopy(t *testing.T, age time.Duration, test func(b *burial, oldest in
 				t.Run(fmt.Sprintf("oldest=%d/duration=%s/seed=%d", oldest, duration, seed), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						b := newCleanedLog(t, oldest)
-						time.Sleep(age)
 						b.copyOver(duration, seed)
 						test(b, oldest)
 					})
@@ -69,9 +67,8 @@ func forEachCopy(t *testing.T, age time.Duration, test func(b *burial, oldest in
 	}
 }
 
-// The copy follows the commits at once, so their timestamps don't show that it is one.
 func TestTheHistoryOfACopiedLogIsReadable(t *testing.T) {
-	forEachCopy(t, 0, func(b *burial, oldest int64) {
+	forEachCopy(t, func(b *burial, oldest int64) {
 		for first := oldest; first <= copiedNewest; first++ {
 			if _, err := b.log().Since(b.Context(), first-1); err != nil {
 				b.Errorf("listing from version %d: %v", first, err)
@@ -86,14 +83,14 @@ func TestTheHistoryOfACopiedLogIsReadable(t *testing.T) {
 }
 
 func TestWritersContinueTheOldVersionsOfACopiedLog(t *testing.T) {
-	forEachCopy(t, 24*time.Hour, func(b *burial, oldest int64) {
-		for version := oldest; version <= copiedNewest; version++ {
+	forEachCopy(t, func(b *burial, oldest int64) {
+		read := max(oldest, copiedInterval) // earlier commits are cut off
+		for version := read; version <= copiedNewest; version++ {
 			s, err := conflict.FindTransaction(b.Context(), b.log(), fmt.Sprint(version), conflict.FindOptions{})
 			if err != nil || s.Commit == nil {
 				b.Errorf("searching for version %d: %+v, %v", version, s, err)
 			}
 		}
-		read := max(oldest, copiedInterval)
 		s, err := b.log().Snapshot(b.Context(), deltalog.SnapshotOptions{Version: &read})
 		b.must(err)
 		defer s.Close()

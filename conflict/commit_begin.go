@@ -316,6 +316,7 @@ func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	if known := c.Head(); known == nil || known.Version < commit.Version {
 		c.noteWriter(InfoOf(commit).TxnID, commit.Info)
 	}
+	logOps.State(c.log).End.SeeMetadata(commit.Metadata)
 	c.tail.add(commit, table)
 	c.notifyMoved()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
@@ -30,7 +29,7 @@ func (g *commitGroup) locate(ctx context.Context, version int64) (deltalog.Place
 	}
 	for {
 		place, err := g.c.log.Locate(ctx, version)
-		if err == nil && place == deltalog.Buried && !g.lacksFilesOf(ctx, version) {
+		if err == nil && place == deltalog.Buried && !g.stillHasName(ctx, version) {
 			place = deltalog.Unclear
 		}
 		if err == nil && place != deltalog.InForce {
@@ -59,31 +58,11 @@ func (g *commitGroup) locate(ctx context.Context, version int64) (deltalog.Place
 	}
 }
 
-// lacksFilesOf reports whether the newest version of the table has none of the files that a commit added. It confirms
-// that a commit is buried. Locate infers that from modification times, which mislead if the store's clock was set
-// meanwhile.
-func (g *commitGroup) lacksFilesOf(ctx context.Context, version int64) bool {
-	// After a clean-up, a late writer may have put its own commit under the name. That file proves nothing about ours.
+// stillHasName reports whether the commit under the name of a version is the group's own. After a clean-up, a late
+// writer may have put its commit there. That file proves nothing about ours.
+func (g *commitGroup) stillHasName(ctx context.Context, version int64) bool {
 	commit, err := g.c.log.Commit(ctx, version)
-	if err != nil || !Holds(commit, g.id) {
-		return false
-	}
-	added := map[dataFile]bool{}
-	for a, err := range commit.Adds() {
-		if err != nil {
-			return false
-		}
-		added[dataFileOf(a.Path)] = true
-	}
-	began := time.Now()
-	s, err := g.c.log.Snapshot(ctx, deltalog.SnapshotOptions{})
-	if err != nil {
-		return false
-	}
-	defer s.Close() // only read: nothing is lost when closing fails
-	defer g.c.checker.reportScan(ctx, s.Version, reasonCleanedUp, began)
-	live, err := g.c.checker.liveIn(ctx, s, added)
-	return err == nil && len(live) == 0
+	return err == nil && Holds(commit, g.id)
 }
 
 // confirmInForce makes sure that the commit which the group has just written is a part of the table. After an error,
@@ -206,15 +185,19 @@ func unlessTriedBefore(refusal error, txn *Transaction) error {
 
 // fate returns what became of a transaction whose commit exists under the name of a version.
 func (c *Committer) fate(ctx context.Context, version int64) (Fate, error) {
-	place, err := c.log.Locate(ctx, version)
-	if err == nil && place == deltalog.InForce {
-		err = c.syncLog(ctx)
-	}
-	switch {
+	switch place, err := c.log.Locate(ctx, version); {
 	case err != nil:
 		return StillOpen, err
-	case place == deltalog.InForce:
-		return Landed, nil
+	case place != deltalog.InForce: // Buried is only certain for a commit that was written just now
+		return VersionGone, nil
 	}
-	return VersionGone, nil // also if Buried, which is only certain for a commit written just now
+	return c.landed(ctx)
+}
+
+// landed returns the fate of a transaction whose commit is in force, once that commit is durable.
+func (c *Committer) landed(ctx context.Context) (Fate, error) {
+	if err := c.syncLog(ctx); err != nil {
+		return StillOpen, err
+	}
+	return Landed, nil
 }

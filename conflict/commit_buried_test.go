@@ -154,8 +154,9 @@ func TestACommitOfAnEarlierCallIsNeverTakenBack(t *testing.T) {
 	for version := range int64(2) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTimedStore(t, eager)
-			txn := readTxn(t, s.Mem, basicProtocol, table(eager), `{"commitInfo":{"txnId":"ours"}}`)
+			txn := readTxn(t, s.Mem, `{"commitInfo":{"txnId":"ours"}}`)
 			if version == 0 {
+				txn = readTxn(t, s.Mem, basicProtocol, table(eager), `{"commitInfo":{"txnId":"ours"}}`)
 				s.Mem = &storetest.Mem{}
 				txn = &Transaction{ReadVersion: -1, Actions: txn.Actions, CommitInfo: txn.CommitInfo}
 			}
@@ -175,7 +176,11 @@ func TestACommitOfAnEarlierCallIsNeverTakenBack(t *testing.T) {
 				return nil
 			})
 			_, err := newCommitter(t, store, CommitOptions{}).Commit(t.Context(), txn)
-			if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, errReused) {
+			want := errReused
+			if version == 0 { // the checkpoint has its metadata
+				want = nil
+			}
+			if !errors.Is(err, want) || err != nil && !errors.Is(err, ErrOutcomeUnknown) {
 				t.Errorf("version %d: %v", version, err)
 			}
 			commitOf(t, s, version) // it is still there
@@ -244,4 +249,91 @@ func TestACleanUpFailsOnlyTheMembersThatNeedItsCommits(t *testing.T) {
 			t.Errorf("the member whose winners are kept: %+v", got)
 		}
 	})
+}
+
+// A folder dates a file before it gets its name, so these late commits look older than their successors.
+func TestCommitAndResolveAgreeOnACommitThatLooksInnocent(t *testing.T) {
+	const version = 2
+	for name, deleted := range map[string][]int64{
+		"cut off":                       {0, version},
+		"after a clean-up in any order": {version},
+		"before a gap":                  {version, version + 1},
+	} {
+		for _, interrupted := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newTimedStore(t, eager)
+				s.others(t, version-1)
+				txn := readTxn(t, s.Mem, add("ours"), `{"commitInfo":{"txnId":"ours"}}`)
+				written := time.Now()
+				s.put = func() {
+					time.Sleep(time.Second)
+					s.others(t, 3)
+					s.cleanUp(t, time.Hour) // only writes a checkpoint
+					for _, v := range deleted {
+						if err := s.Delete(t.Context(), deltalog.CommitName(v)); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				s.landed = func() {
+					s.SetModTime(deltalog.CommitName(version), written)
+					if interrupted {
+						cancel()
+					}
+				}
+				c := newCommitter(t, unguarded{s}, CommitOptions{})
+				if _, err := c.Commit(ctx, txn); !errors.Is(err, ErrOutcomeUnknown) {
+					t.Errorf("%s, interrupted %t: %v", name, interrupted, err)
+				}
+				for _, id := range []string{"ours", "that of the commit that is gone"} {
+					fate, err := c.Resolve(t.Context(), &OutcomeUnknownError{Version: version, TxnID: id})
+					if fate != VersionGone || err != nil {
+						t.Errorf("%s, interrupted %t, id %q: %s, %v", name, interrupted, id, fate, err)
+					}
+				}
+				if found, err := FindTransaction(t.Context(), c.log, "ours", FindOptions{}); err != nil ||
+					found.Commit != nil || len(found.Gone) == 0 {
+					t.Errorf("%s, interrupted %t: %+v, %v", name, interrupted, found, err)
+				}
+			})
+		}
+	}
+}
+
+// The commit is at the start of a cleaned log, or right after it, and its writer's clock is ahead.
+func TestCommitAndResolveAgreeOnACommitThatLooksLate(t *testing.T) {
+	for _, first := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTimedStore(t, eager)
+			s.others(t, 1)
+			if !first {
+				s.cleanUp(t, 0)
+			}
+			old := readTxn(t, s.Mem, add("old"))
+			txn := readTxn(t, s.Mem, add("ours"), `{"commitInfo":{"txnId":"ours"}}`)
+			s.landed = func() {
+				if first {
+					s.cleanUp(t, 0)
+				}
+				s.others(t, 2)
+				s.cleanUp(t, time.Hour) // only writes a checkpoint
+				s.SetModTime(deltalog.CommitName(2), time.Now().Add(time.Hour))
+			}
+			c := newCommitter(t, unguarded{s}, CommitOptions{})
+			if got, err := c.Commit(t.Context(), txn); got.Version != 2 || err != nil {
+				t.Errorf("first %t: %+v, %v", first, got, err)
+			}
+			for id, want := range map[string]Fate{"ours": Landed, "another": Lost} {
+				fate, err := c.Resolve(t.Context(), &OutcomeUnknownError{Version: 2, TxnID: id})
+				if fate != want || err != nil {
+					t.Errorf("first %t, id %q: %s, %v", first, id, fate, err)
+				}
+			}
+			if _, err := newCommitter(t, s, CommitOptions{}).Commit(t.Context(), old); err != nil {
+				t.Errorf("first %t, an older transaction: %v", first, err)
+			}
+		})
+	}
 }

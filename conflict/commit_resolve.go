@@ -55,39 +55,28 @@ func (c *Committer) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, 
 	case err != nil:
 		return StillOpen, err
 	case s.Commit != nil:
-		return c.fate(ctx, e.Version)
+		return c.landed(ctx)
 	case len(s.Gone) > 0:
 		return VersionGone, nil
 	case s.To < s.From:
 		return StillOpen, nil
 	}
-	reused, err := c.mayBeReused(ctx, e.Version)
-	switch {
+	switch inForce, err := isInForce(ctx, c.log, e.Version); {
 	case err != nil:
 		return StillOpen, err
-	case reused:
+	case !inForce: // the other commit may have been written after a clean-up deleted ours
 		return VersionGone, nil
 	}
 	return Lost, nil
 }
 
-// mayBeReused reports whether the commit of a version may have been written after a clean-up deleted another commit of
-// that name.
-func (c *Committer) mayBeReused(ctx context.Context, version int64) (bool, error) {
-	place, err := c.log.Locate(ctx, version)
-	if err != nil || place == deltalog.InForce || version == 0 {
-		return place != deltalog.InForce, err
+// isInForce reports whether a commit that has just been read is known to be a part of the table.
+func isInForce(ctx context.Context, log *deltalog.Log, version int64) (bool, error) {
+	place, err := log.Locate(ctx, version)
+	if errors.Is(err, logstore.ErrNotFound) { // the listing lags behind, so no checkpoint covers the commit
+		return true, nil
 	}
-	before, err := c.checker.unlisted(ctx, version-1)
-	if err != nil || len(before) == 0 {
-		return true, err
-	}
-	// A clean-up may leave the version before it. The commit may also be newer than the first listing.
-	s, err := extent(ctx, c.log, version)
-	if err != nil {
-		return true, err
-	}
-	return len(s.Gone) > 0 && s.Gone[0].First == version, nil
+	return place == deltalog.InForce, err
 }
 
 // FindOptions configure where [FindTransaction] searches. The zero FindOptions searches the whole log.
@@ -114,8 +103,8 @@ type Search struct {
 	Unnamed int // commits that were read and have no transaction id
 }
 
-// FindTransaction searches for a transaction by the id in its commitInfo. It searches every commit that the log still
-// has, whether or not a snapshot of that version can be built. The newest commits are read first.
+// FindTransaction searches for a transaction by the id in its commitInfo. The newest commits are read first. A
+// commit that may have been written after a clean-up freed its name counts as gone: see [deltalog.Log.Locate].
 func FindTransaction(ctx context.Context, log *deltalog.Log, txnID string, o FindOptions) (*Search, error) {
 	s, err := extent(ctx, log, o.From)
 	if err != nil {
@@ -154,11 +143,19 @@ func FindTransaction(ctx context.Context, log *deltalog.Log, txnID string, o Fin
 		if id == "" {
 			s.Unnamed++
 		}
-		if Holds(c, txnID) || o.Printed && printed(id, txnID) {
+		if !Holds(c, txnID) && !(o.Printed && printed(id, txnID)) {
+			continue
+		}
+		inForce, err := isInForce(ctx, log, version)
+		if err != nil {
+			return nil, errtext.Errorf("conflict: looking for transaction %s: %w", txnID, err)
+		}
+		if inForce {
 			info := InfoOf(c)
 			s.Commit = &info
 			break
 		}
+		s.lose(version)
 	}
 	return s, nil
 }

@@ -343,7 +343,7 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 		if s.Commit == nil {
 			return VersionGone, nil
 		}
-		return c.fate(ctx, s.Commit.Version)
+		return c.landed(ctx)
 	case err != nil || d == nil:
 		return StillOpen, err
 	case d.commits[txnID] == nil:

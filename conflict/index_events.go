@@ -33,7 +33,6 @@ type Scanned struct {
 	//	readFiles   the transaction has Reads, but no ReadFiles
 	//	adds        the transaction doesn't show what its files had before: rows, deletion vectors or row ids
 	//	state       the transaction lacks the batches or the metadata of its read version
-	//	cleanedUp   the commit may lie in a part of the log that was cleaned up
 	Reason   string
 	Duration time.Duration // including the wait for other scans
 }
@@ -46,7 +45,6 @@ const (
 	reasonReadFiles = "readFiles"
 	reasonAdds      = "adds"
 	reasonState     = "state"
-	reasonCleanedUp = "cleanedUp"
 )
 
 // purposes completes the text of each of these.
@@ -55,7 +53,6 @@ var purposes = map[string]string{
 	reasonReadFiles: "to find the files that were read: set ReadFiles, as SelectFiles and BeginWhere do",
 	reasonAdds:      "to look up existing files: set ReadFiles, use Add.Removal, and name a compaction OPTIMIZE",
 	reasonState:     "to look up its batches or its metadata: begin each transaction with an Index",
-	reasonCleanedUp: "to see whether its commit is a part of the table",
 }
 
 // reportScan reports a step of a check or a commit that has scanned a version.

@@ -95,6 +95,7 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 	}
 	l.state.Ledger.SeeCommit(version, ledger.OfEntry(entry).WithText(c.hash))
 	l.recordWriter(c)
+	l.state.End.SeeMetadata(c.Metadata)
 	if caching.Limit(store) > 0 {
 		c.cache = store
 	}

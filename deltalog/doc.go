@@ -59,4 +59,5 @@ package deltalog
 //     unknown.
 //  8. A snapshot, a walk and a history never mix the commits of two tables that had the same folder.
 //  9. The time that History shows for a version leads back to that version.
-//  10. No writer continues a version with a commit that was written after a clean-up freed its name (place_doubt.go).
+//  10. A commit that a checkpoint covers is in force only if commits lead back from it to version 0 or to a checkpoint
+//     (place.go). No writer continues a version with a commit that is cut off (place_doubt.go).

@@ -105,7 +105,7 @@ func (l *Log) Since(ctx context.Context, version int64) ([]CommitFile, error) {
 // trustedSince is like [Log.Since], but a commit in doubt counts as missing: see place_doubt.go.
 func (l *Log) trustedSince(ctx context.Context, version int64) ([]CommitFile, error) {
 	return withoutGaps(func() ([]CommitFile, error) {
-		ls, err := l.listNew(ctx, version+1)
+		ls, err := l.listNew(ctx, l.listFrom(version+1, version))
 		if err != nil {
 			return nil, err
 		}
@@ -115,7 +115,8 @@ func (l *Log) trustedSince(ctx context.Context, version int64) ([]CommitFile, er
 
 // After is like [Log.Since], for a transaction that read the given version, maybe long ago. If the log no longer has
 // that version or a later one, the error is a [GapError]. A commit also counts as missing if it may have been written
-// after a clean-up freed its name. Such a commit isn't part of the table, and the one that it replaced is gone.
+// after a clean-up freed its name: see [Log.Locate]. Such a commit isn't part of the table, and the one that it
+// replaced is gone.
 func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
 		return l.trustedSince(ctx, version)
@@ -127,25 +128,18 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 // atAndAfter is like [Log.After]. It also returns the entry of the version's own commit, which is zero if that is gone.
 func (l *Log) atAndAfter(ctx context.Context, version int64) (own logstore.Entry, later []CommitFile, err error) {
 	later, err = withoutGaps(func() ([]CommitFile, error) {
-		ls, err := l.listNew(ctx, version)
+		ls, err := l.listNew(ctx, l.listFrom(version, version))
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := ls.newest(); !ok {
+		if newest, _ := ls.newest(); newest < version {
 			return nil, &GapError{Version: version, Missing: []Range{{version, version}}}
 		}
 		own = logstore.Entry{}
 		if at := between(ls.commits, version, version); len(at) > 0 {
 			own = at[0].Entry
 		}
-		commits, err := l.trustedAfter(ctx, ls, version)
-		if n := ls.strays(version, commits); n > 0 {
-			return nil, &GapError{
-				Version: version + int64(len(commits)), Missing: []Range{{version + 1, version + int64(n)}},
-				CleanedUp: true,
-			}
-		}
-		return commits, err
+		return l.trustedAfter(ctx, ls, version)
 	})
 	return own, later, err
 }

@@ -48,13 +48,19 @@ func TestLocate(t *testing.T) {
 		{"others went on", map[string]int{"3": 3, "4": 4, "5": 5, "6": 6}, InForce},
 		{"others went on, while the clock was set back", map[string]int{"3": 3, "4": 4, "5": 1}, InForce},
 		{"others went on, and a commit is missing", map[string]int{"3": 3, "4": 4, "6": 6}, InForce},
-		{"others went on and wrote a checkpoint", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, InForce},
+		{"others went on and wrote a checkpoint", map[string]int{"3c": 3, "3": 3, "4": 4, "5": 5, "5c": 5}, InForce},
+		{"the same with equal times", map[string]int{"2c": 5, "3": 5, "4": 5, "5": 5, "5c": 5}, InForce},
+		{"the same from version 0", map[string]int{"0": 0, "1": 1, "2": 2, "3": 3, "4": 4, "5": 5, "5c": 5}, InForce},
+		{"the same with a file that looks late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 5}, Unclear},
+		{"the same before a gap", map[string]int{"3c": 3, "3": 3, "4": 4, "6": 6, "6c": 6}, Unclear},
+		{"cut off", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, Unclear},
+		{"cut off further back", map[string]int{"0": 0, "1c": 1, "3": 3, "4": 4, "5": 5, "5c": 5}, Unclear},
 		{"a checkpoint of itself", map[string]int{"3": 3, "4": 4, "4c": 5}, InForce},
 		{"in the middle of a gap", map[string]int{"4": 9, "7": 7, "7c": 7}, Buried},
 		{"at the end of a gap", map[string]int{"4": 9, "5": 5, "5c": 5, "6": 10}, Buried},
-		{"only a checkpoint of its version was left", map[string]int{"4": 9, "4c": 5}, Buried},
+		{"only a checkpoint of its version was left", map[string]int{"4": 9, "4c": 5}, Unclear},
 		{"a clean-up under way", map[string]int{"4": 4, "7": 7, "7c": 7}, Unclear},
-		{"a clean-up that left the version before it", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, Unclear},
+		{"a clean-up that left the version before it", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, Buried},
 		{"a later commit that was prepared before, and a clean-up", map[string]int{"4": 4, "5": 3, "5c": 5}, Unclear},
 		{"a checkpoint of unknown time, and a clean-up", map[string]int{"4": 4, "5": 5, "5c": noTime}, Unclear},
 		{"gone", map[string]int{"7": 7, "7c": 7}, Unclear},
@@ -78,7 +84,9 @@ func TestAfter(t *testing.T) {
 		{"nothing new", map[string]int{"3": 3}, "[]", ""},
 		{"nothing new, and the commit is gone", map[string]int{"3c": 3}, "[]", ""},
 		{"new ones", map[string]int{"3": 3, "4": 4, "5": 5}, "[4 5]", ""},
-		{"new ones after a commit that is gone", map[string]int{"4": 4, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"new ones after a commit that is gone", map[string]int{"3c": 3, "4": 4, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"new ones from a checkpoint on", map[string]int{"4": 4, "4c": 4, "5": 5, "5c": 5}, "[4 5]", ""},
+		{"new ones that are cut off", map[string]int{"4": 4, "5": 5, "5c": 5}, "", "[4]"},
 		{"a clean-up", map[string]int{"6": 6, "6c": 6, "7": 7}, "", "[4 to 5]"},
 		{"a clean-up, and what was written into the gap", map[string]int{"4": 9, "5": 8, "6": 6, "6c": 6, "7": 7},
 			"", "[4 to 5]"},
@@ -88,20 +96,21 @@ func TestAfter(t *testing.T) {
 		{"the same without a later checkpoint", map[string]int{"3": 3, "3c": 3, "4": 9, "5": 5}, "[4 5]", ""},
 		{"a copy in reverse order", map[string]int{"0": 9, "1": 8, "2": 7, "3": 6, "4": 5, "5": 4, "5c": 3},
 			"[4 5]", ""},
-		{"a clean-up that has stopped", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, "[4 5]", ""},
-		{"the same without times", map[string]int{"3": 3, "4": 4, "5": noTime, "5c": noTime}, "[4 5]", ""},
+		{"a clean-up that has stopped", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, "", "[4]"},
+		{"the same without times", map[string]int{"3": 3, "4": 4, "5": noTime, "5c": noTime}, "", "[4]"},
 		{"a write into its only gap", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
-		{"the same further on", map[string]int{"3": 3, "4": 4, "5": 9, "6": 6, "6c": 6}, "", "[5]"},
+		{"the same further on", map[string]int{"3": 3, "4": 4, "5": 9, "6": 6, "6c": 6}, "", "[4 to 5]"},
 		{"the same with a newer checkpoint", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 10}, "", "[4]"},
-		{"the same before another gap", map[string]int{"3": 3, "4": 9, "5": 5, "7": 7, "7c": 7}, "", "[4 6]"},
+		{"the same before another gap", map[string]int{"3": 3, "4": 9, "5": 5, "7": 7, "7c": 7}, "", "[4 to 6]"},
 		{"a write at the newest checkpoint", map[string]int{"3": 3, "4": 9, "4c": 4, "5": 5}, "", "[4]"},
-		{"a write that only a checkpoint shows to be late", map[string]int{"3": 3, "4": 9, "5": 9, "5c": 5}, "", "[4]"},
+		{"two writes that only a checkpoint shows to be late", map[string]int{"3": 3, "4": 9, "5": 9, "5c": 5},
+			"", "[4 to 5]"},
 		{"two writes in a row", map[string]int{"3": 3, "4": 9, "5": 9, "6": 6, "6c": 10}, "", "[4 to 5]"},
 		{"a write after an earlier gap", map[string]int{"0": 0, "1": 1, "3": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"a write after a checkpoint that has stayed", map[string]int{"3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"a write with the checkpoint before it", map[string]int{"3": 3, "3c": 9, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
 		{"two writes at a checkpoint", map[string]int{"3": 9, "3c": 3, "4": 9, "5": 5, "5c": 5}, "", "[4]"},
-		{"a copy of a cleaned log in reverse order", map[string]int{"3": 9, "3c": 8, "4": 7, "5": 5, "5c": 4},
+		{"a copy of a cleaned log in reverse order", map[string]int{"2c": 9, "3": 8, "4": 7, "5": 5, "5c": 4},
 			"[4 5]", ""},
 		{"a copy of its oldest files", map[string]int{"2": 9, "2c": 9, "3": 9, "4": 9, "5": 5, "5c": 5}, "[4 5]", ""},
 		{"another table", map[string]int{"0": 0, "1": 1}, "", "[3]"},
@@ -120,68 +129,6 @@ func TestAfter(t *testing.T) {
 		}
 		if got := fmt.Sprint(versions); got != tt.want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", tt.name, got, err, tt.want)
-		}
-	}
-}
-
-// stamp puts a timestamp into a commit of [logOf], and keeps the time of its file.
-func stamp(t *testing.T, log *Log, version int64, at time.Time) {
-	t.Helper()
-	store := log.Store().(*storetest.Mem)
-	name := CommitName(version)
-	_, entry, err := store.Get(t.Context(), name, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := fmt.Appendf(nil, `{"commitInfo":{"timestamp":%d}}`, at.UnixMilli())
-	if err := store.Put(t.Context(), name, text); err != nil {
-		t.Fatal(err)
-	}
-	store.SetModTime(name, entry.ModTime)
-}
-
-func TestATimestampTellsACopyFromALateWrite(t *testing.T) {
-	const future = 100_000_000 // minutes
-	for _, tt := range []struct {
-		name    string
-		files   map[string]int
-		stamped time.Duration // the timestamp in version 5, since 1970
-		trusted bool
-	}{
-		{"a copy", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 0, true},
-		{"an original", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 120 * time.Minute, false},
-		{"a slow writer", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 110 * time.Minute, false},
-		{"a writer that takes seconds", map[string]int{"3": 100, "4": 120, "5": 120, "5c": 110},
-			120*time.Minute - 30*time.Second, false},
-		{"a slow writer long afterwards", map[string]int{"3": 100, "4": 130, "5": 200, "5c": 120},
-			190 * time.Minute, false},
-		{"a writer's clock is ahead", map[string]int{"3": 100, "4": 160, "5": 120, "5c": 130}, 99 * time.Hour, false},
-		{"the store's clock is ahead", map[string]int{"3": future, "4": future + 9, "5": future, "5c": future},
-			0, false},
-		{"the version that was read is gone", map[string]int{"4": 160, "5": 120, "5c": 130}, 0, false},
-	} {
-		log := logOf(t, tt.files)
-		stamp(t, log, 5, time.UnixMilli(0).Add(tt.stamped))
-		_, err := log.After(t.Context(), 3)
-		_, refused := errors.AsType[*GapError](err)
-		if refused == tt.trusted || err != nil && !refused {
-			t.Errorf("%s: %v", tt.name, err)
-		}
-	}
-}
-
-func TestOnlyLateFilesCostAnotherListing(t *testing.T) {
-	for name, tt := range map[string]struct {
-		files    map[string]int
-		listings int64
-	}{
-		"in order":                 {map[string]int{"3": 3, "3c": 3, "4": 4, "5": 5, "5c": 9, "6": 6}, 1},
-		"late after a checkpoint":  {map[string]int{"3": 3, "3c": 3, "4": 4, "4c": 4, "5": 9, "6": 6}, 1},
-		"late before a checkpoint": {map[string]int{"3": 3, "3c": 3, "4": 9, "5": 9, "6": 6, "6c": 6}, 2},
-	} {
-		store := storetest.Faulty(logOf(t, tt.files).Store(), func(storetest.Call) storetest.Fault { return nil })
-		if _, err := Open(store, Options{}).After(t.Context(), 3); err != nil || store.Calls() != tt.listings {
-			t.Errorf("%s: %d requests, %v", name, store.Calls(), err)
 		}
 	}
 }
@@ -241,6 +188,7 @@ func TestACommitGetsANewTimeAfterTheListing(t *testing.T) {
 		want  error
 	}{
 		"behind a checkpoint":      {map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "other", logstore.ErrNotFound},
+		"in a chain":               {map[string]int{"3c": 3, "4": 9, "4c": 9}, "other", nil},
 		"with the listed contents": {map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, "listed", nil},
 		"after all checkpoints":    {map[string]int{"3c": 3, "4": 9}, "other", nil},
 	} {
@@ -252,13 +200,37 @@ func TestACommitGetsANewTimeAfterTheListing(t *testing.T) {
 	}
 }
 
-func TestALateCommitCostsOnlyLaterVersionsTheirShortcut(t *testing.T) {
-	ls, err := logOf(t, map[string]int{"2": 2, "3": 3, "4": 9, "5": 5, "5c": 5}).list(t.Context(), 0)
+func TestWhichEntriesSeemReplaced(t *testing.T) {
+	second := time.Unix(100, 0)
+	exact := second.Add(time.Millisecond)
+	entry := func(size int64, at time.Time, tag string) logstore.Entry {
+		return logstore.Entry{Size: size, ModTime: at, ETag: tag}
+	}
+	for name, tt := range map[string]struct {
+		listed, read logstore.Entry
+		want         bool
+	}{
+		"the same":           {entry(1, exact, ""), entry(1, exact, ""), false},
+		"a rounded download": {entry(1, exact, ""), entry(1, second, ""), false},
+		"a rounded listing":  {entry(1, second, ""), entry(1, exact, ""), false},
+		"other ETags":        {entry(1, exact, "a"), entry(1, exact, "b"), false},
+		"another size":       {entry(1, second, "a"), entry(2, second, "b"), true},
+		"an older file":      {entry(1, exact.Add(time.Millisecond), ""), entry(1, exact, ""), true},
+		"a much newer file":  {entry(1, second, "a"), entry(1, second.Add(time.Hour), "b"), true},
+	} {
+		if got := seemsReplaced(tt.listed, tt.read); got != tt.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestAShortcutPassesNoCheckpoint(t *testing.T) {
+	ls, err := logOf(t, map[string]int{"2": 2, "2c": 2, "3": 3, "4": 4, "5": 5, "5c": 5}).list(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ls.checksums = ls.commits[:1]
-	if before, after := ls.shortcut(3), ls.shortcut(4); before == nil || after != nil {
+	if before, after := ls.shortcut(4), ls.shortcut(5); before == nil || after != nil {
 		t.Errorf("before it: %v, with it: %v", before, after)
 	}
 }

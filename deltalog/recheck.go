@@ -27,6 +27,9 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 		if n := len(ls.commits); n > 0 {
 			l.state.Ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
 		}
+		if version, ok := ls.newest(); ok {
+			l.state.End.See(version, ls.began)
+		}
 	}
 	if err := l.recordCommits(ctx, ls); err != nil {
 		return errtext.Errorf("deltalog: comparing a commit with the one that was read: %w", err)
@@ -110,6 +113,7 @@ func (l *Log) recheck(ctx context.Context, from int64) (ls *listing, err error) 
 	}
 	l.state.Ledger.Rechecked(began)
 	const last = math.MaxInt64 - 1 // see [versionOf]
+	ls.from = from
 	ls.commits = between(ls.commits, from, last)
 	ls.checksums = between(ls.checksums, from, last)
 	ls.checkpoints = checkpointsBetween(ls.checkpoints, from, last)

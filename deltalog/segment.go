@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,7 +25,9 @@ type listing struct {
 	commits     []CommitFile    // by version
 	checksums   []CommitFile    // N.crc, by version
 	checkpoints []checkpointSet // complete checkpoints, from the newest to the oldest
+	from        int64           // the version at which it starts
 	began       time.Time       // time before the store was asked
+	end         logtail.End     // where the log was known to end before that
 	basis       ledger.Basis
 }
 
@@ -68,7 +71,8 @@ func (l *Log) list(ctx context.Context, from int64) (*listing, error) {
 
 // listBetween lists the files of some versions, including both ends.
 func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, error) {
-	ls := listing{began: time.Now(), basis: l.state.Ledger.Basis()}
+	ls := listing{from: from, began: time.Now(), basis: l.state.Ledger.Basis()}
+	ls.end, _ = l.state.End.Load()
 	type split struct {
 		version int64
 		parts   int
@@ -186,8 +190,7 @@ func (ls *listing) shortcut(version int64) *shortcut {
 	if gaps(s.commits, s.checksum.Version+1, version) != nil || len(own) == 1 && outlived(s.checksum, own[0]) {
 		return nil
 	}
-	late := ls.late(s.checksum.Version + 1)
-	if len(late) > 0 && slices.Min(late) <= version { // the checkpoint after such a commit doesn't depend on it
+	if len(checkpointsBetween(ls.checkpoints, s.checksum.Version+1, version)) > 0 { // a covered commit may be late
 		return nil
 	}
 	if len(own) == 1 {

@@ -111,6 +111,9 @@ func buildVersion[T tableState](
 	buildChecked := func(ctx context.Context, seg *segment) (T, error) {
 		state, err := build(ctx, seg)
 		l.forgetIfUnusable(seg, state, err)
+		if err == nil {
+			l.state.End.SeeMetadata(state.metadata())
+		}
 		return state, err
 	}
 	for range listings {

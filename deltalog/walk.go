@@ -93,7 +93,11 @@ func (w *walk) list(ctx context.Context) ([]CommitFile, error) {
 	if !w.started {
 		from = w.next - timesBefore
 	}
-	ls, err := w.log.list(ctx, from)
+	listFrom := from
+	if w.following {
+		listFrom = w.log.listFrom(from, read)
+	}
+	ls, err := w.log.list(ctx, listFrom)
 	if err != nil {
 		return nil, err
 	}

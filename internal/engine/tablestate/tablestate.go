@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
@@ -20,6 +21,7 @@ import (
 // their own. It is safe for concurrent use.
 type State struct {
 	Ledger  *ledger.Ledger // what the log has shown lately, to notice when it contradicts that
+	End     logtail.Memory // where the log has ended lately
 	Hazards hazards.Record // the VACUUMs, pauses and commits by Spark in the log
 	Backlog backlog.Meter  // how far checkpoints are behind the commits
 	Label   labels.Table   // the table's name, for alerts

@@ -1,0 +1,216 @@
+package deltalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/caching"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// A trace is what the next checkpoint, and the commits up to it, show of a commit.
+type trace struct {
+	shown   bool // the table has had one of the commit's changes
+	lacking bool // the checkpoint lacks a change, and no commit that is left has undone it
+	hidden  bool // the table may have had a change: other changes, expiry or damage hide that
+	gap     bool // some commits up to the checkpoint are gone
+}
+
+// A fact is one part of a table's state.
+type fact struct {
+	subject string // a file, an application, or the metadata
+	value   string
+}
+
+func fileSubject(path string) string { return "file " + action.CanonicalPath(action.ReplayPath(path)) }
+
+func liveFact(file action.Key) fact { return fact{fileSubject(file.Path), "live " + file.DV} }
+
+// removedFact holds for a file that has any tombstone.
+func removedFact(live fact) fact { return fact{live.subject, "removed"} }
+
+// removalFact holds only for the tombstone of this very action.
+func removalFact(r *action.Remove) fact {
+	if r.DeletionTimestamp == nil {
+		return fact{fileSubject(r.Path), "removed at an unknown time"}
+	}
+	return fact{fileSubject(r.Path), fmt.Sprint("removed at ", *r.DeletionTimestamp)}
+}
+
+// settings returns the facts that a commit sets, apart from files.
+func settings(txns []*action.Txn, m *action.Metadata) (facts []fact) {
+	for _, txn := range txns {
+		facts = append(facts, fact{"application " + txn.AppID, fmt.Sprint(txn.Version)})
+	}
+	if m != nil {
+		facts = append(facts, fact{"metadata", fmt.Sprint(m.ID, m.SchemaString, m.Configuration)})
+	}
+	return facts
+}
+
+// addedBy returns the facts of a commit's adds.
+func addedBy(c *Commit) (facts []fact, _ error) {
+	for add, err := range c.Adds() {
+		if err != nil {
+			return nil, err
+		}
+		facts = append(facts, liveFact(add.Key()))
+	}
+	return facts, nil
+}
+
+// trace compares a covered commit with the next checkpoint. If the commit looks late, it also makes sure that no later
+// commit has repeated the changes that the checkpoint shows, as a retry does.
+func (l *Log) trace(ctx context.Context, ls *listing, version int64, looksLate bool) (trace, error) {
+	covering := checkpointsBetween(ls.checkpoints, version, ls.checkpoints[0].version)
+	next := covering[len(covering)-1]
+	gap := ls.firstOfRun(next.version) > version
+	ctx = caching.Listed(caching.Bypass(ctx)) // the caller's listing may be the one that is in doubt
+	e, err := l.compareWith(ctx, version, next)
+	if err == nil && !gap && (len(e.lacking) > 0 || looksLate && len(e.shown) > 0) {
+		err = l.explain(ctx, e, version+1, next.version)
+	}
+	switch {
+	case errors.Is(err, logstore.ErrNotFound): // a clean-up is under way
+		return trace{hidden: true, gap: true}, nil
+	case unreadable(err): // callers that need the file will report it
+		return trace{hidden: true, gap: gap}, nil
+	case err != nil:
+		return trace{}, err
+	}
+	return trace{shown: len(e.shown) > 0, lacking: len(e.lacking) > 0, hidden: e.hidden, gap: gap}, nil
+}
+
+// The evidence has the facts behind a trace.
+type evidence struct {
+	shown, lacking map[fact]bool
+	hidden         bool
+}
+
+// compareWith compares a commit with a checkpoint.
+func (l *Log) compareWith(ctx context.Context, version int64, set checkpointSet) (*evidence, error) {
+	commit, err := l.Commit(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	made, err := addedBy(commit)
+	if err != nil {
+		return nil, err
+	}
+	var removes []*action.Remove
+	if len(made) == 0 { // new files are the best evidence: another writer may have made the commit's other changes
+		made = settings(commit.Txns, commit.Metadata)
+		removes = commit.Removes
+	}
+	has, err := l.factsIn(ctx, set, made, removes)
+	if err != nil {
+		return nil, err
+	}
+	e := &evidence{shown: map[fact]bool{}, lacking: map[fact]bool{}}
+	for _, f := range made {
+		if has[f] {
+			e.shown[f] = true
+		} else {
+			e.lacking[f] = true
+			e.hidden = e.hidden || has[removedFact(f)]
+		}
+	}
+	for _, r := range removes {
+		switch live, removal := liveFact(r.Key()), removalFact(r); {
+		case has[live]:
+			e.lacking[live] = true
+		case has[removal]:
+			e.shown[removal] = true
+		default: // the tombstone may have expired
+			e.hidden = true
+		}
+	}
+	return e, nil
+}
+
+// explain drops the facts from the evidence that the commits of some versions account for.
+func (l *Log) explain(ctx context.Context, e *evidence, first, last int64) error {
+	changed := map[string]bool{} // by the subjects of the lacking facts
+	for f := range e.lacking {
+		changed[f.subject] = false
+	}
+	for commit, err := range logtail.Read(ctx, first, last, commitsAhead, l.Commit) {
+		if err != nil {
+			return err
+		}
+		facts, err := addedBy(commit)
+		if err != nil {
+			return err
+		}
+		facts = append(facts, settings(commit.Txns, commit.Metadata)...)
+		for _, r := range commit.Removes {
+			if live := liveFact(r.Key()); e.lacking[live] && !changed[live.subject] { // its writer has seen the file
+				e.shown[live] = true
+			}
+			facts = append(facts, removalFact(r))
+		}
+		for _, f := range facts {
+			if _, isLacking := changed[f.subject]; isLacking {
+				changed[f.subject] = true
+				e.hidden = true
+			} else if e.shown[f] {
+				delete(e.shown, f)
+				e.hidden = true
+			}
+		}
+	}
+	maps.DeleteFunc(e.lacking, func(f fact, _ bool) bool { return changed[f.subject] })
+	return nil
+}
+
+// factsIn returns what a checkpoint has about the subjects of some facts and removes.
+func (l *Log) factsIn(
+	ctx context.Context, set checkpointSet, facts []fact, removes []*action.Remove,
+) (map[fact]bool, error) {
+	subjects := map[string]bool{}
+	for _, f := range facts {
+		subjects[f.subject] = true
+	}
+	for _, r := range removes {
+		subjects[fileSubject(r.Path)] = true
+	}
+	if len(subjects) == 0 {
+		return nil, nil
+	}
+	s := l.newSnapshot()
+	defer s.Close() // only read: nothing is lost when closing fails
+	if err := s.open(ctx, set, nil); err != nil {
+		return nil, err
+	}
+	has := map[fact]bool{}
+	for _, f := range settings(slices.Collect(maps.Values(s.Txns)), s.Metadata) {
+		has[f] = true
+	}
+	isOther := func(path, _ []byte) bool { return !subjects[fileSubject(string(path))] }
+	for text, err := range s.checkpoint.BriefAdds(ctx, isOther) {
+		if err != nil {
+			return nil, errtext.Errorf("deltalog: %w", err)
+		}
+		a, err := action.Parse(text)
+		if err != nil {
+			return nil, l.damagedCheckpoint(set, err)
+		}
+		if add, ok := a.(*action.Add); ok {
+			has[liveFact(add.Key())] = true
+		}
+	}
+	for r, err := range s.checkpoint.BriefRemoves(ctx, isOther) {
+		if err != nil {
+			return nil, errtext.Errorf("deltalog: %w", err)
+		}
+		has[removalFact(r)] = true
+		has[removedFact(liveFact(r.Key()))] = true
+	}
+	return has, nil
+}
