@@ -95,7 +95,8 @@ func (p *pastLog) checkpoint() {
 	p.must(err)
 	state.Removes = func(yield func(*action.Remove, error) bool) {
 		for r, err := range s.Removes(p.Context()) {
-			if (err != nil || *r.DeletionTimestamp >= unexpired) && !yield(r, err) {
+			expired := err == nil && r.DeletionTimestamp != nil && *r.DeletionTimestamp < unexpired
+			if !expired && !yield(r, err) {
 				return
 			}
 		}
@@ -377,6 +378,8 @@ func TestWhatTheNextCheckpointShows(t *testing.T) {
 		{"a remove", removingLine("one", unexpired), emptyLine, "", InForce, InForce, Unclear},
 		{"a remove that has expired", removingLine("one", 1), emptyLine, "", InForce, Unclear, Unclear},
 		{"a remove that was undone", removingLine("one", 1), addingLine("one"), "", InForce, Unclear, Unclear},
+		{"a remove without a time", `{"remove":{"path":"one","dataChange":true}}`, emptyLine, "",
+			InForce, InForce, Unclear},
 		{"a batch", batchLine("app", 1), emptyLine, "", InForce, InForce, Unclear},
 		{"a batch before another", batchLine("app", 1), batchLine("app", 2), "", InForce, Unclear, Unclear},
 		{"a property", metadataLine("table", property), emptyLine, "", InForce, InForce, Unclear},
@@ -385,9 +388,13 @@ func TestWhatTheNextCheckpointShows(t *testing.T) {
 		{"a late add that was retried", emptyLine, addingLine("a"), addingLine("a"), InForce, Unclear, Unclear},
 		{"a late add of a removed file", removingLine("one", unexpired), emptyLine, addingLine("one"),
 			Unclear, Unclear, Unclear},
+		{"the same with a new file", removingLine("one", unexpired), emptyLine, addingLine("one") + addingLine("a"),
+			Unclear, Unclear, Unclear},
 		{"late adds, of which the table has one", addingLine("a"), emptyLine, addingLine("a") + addingLine("b"),
 			Unclear, Unclear, Unclear},
 		{"a late add with the table's batch", batchLine("app", 1), emptyLine, batchLine("app", 1) + addingLine("a"),
+			Unclear, Buried, Buried},
+		{"a late add before another remove", emptyLine, removingLine("one", 1), addingLine("a"),
 			Unclear, Buried, Buried},
 		{"a late remove", emptyLine, emptyLine, removingLine("one", unexpired), Unclear, Buried, Buried},
 		{"a late remove beside another", removingLine("one", unexpired), emptyLine, removingLine("one", unexpired+1),
@@ -467,38 +474,42 @@ func TestRequestsOfPassingACheckpoint(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
 		base, read  int64 // base is 0 without a checkpoint
+		seen        int64 // the newest version that the log has opened
 		pause       time.Duration
 		property    string
 		wantListing []int64 // the versions at which the listings begin
 	}{
-		{"at once", 200, 205, 0, "", []int64{205}},
-		{"after a pause", 200, 205, time.Minute, "", []int64{200}},
-		{"with a short retention", 200, 205, 0, `"delta.logRetentionDuration":"1 second"`, []int64{200}},
-		{"without an earlier checkpoint", 0, 5, time.Minute, "", []int64{0}},
-		{"after a pause in a long tail", 200, 350, time.Minute, "", []int64{350, 250, 0}},
+		{"at once", 200, 205, 205, 0, "", []int64{205}},
+		{"after a pause", 200, 205, 205, time.Minute, "", []int64{200}},
+		{"with a short retention", 200, 205, 205, 0, `"delta.logRetentionDuration":"1 second"`, []int64{200}},
+		{"without an earlier checkpoint", 0, 5, 5, time.Minute, "", []int64{0}},
+		{"from an older version", 200, 205, 207, 0, "", []int64{105}},
+		{"after a pause in a long tail", 200, 350, 350, time.Minute, "", []int64{350, 250, 0}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPastLog(t)
 			p.commit(0, creationLines("table", tt.property))
 			var froms []int64
-			log := Open(listingsOf{p.mem, &froms}, Options{})
+			store := storetest.Faulty(listingsOf{p.mem, &froms}, func(storetest.Call) storetest.Fault { return nil })
+			log := Open(store, Options{})
 			for version := int64(1); version <= tt.read+2; version++ {
 				p.commit(version, emptyLine)
 				if version == tt.base || version == tt.read+2 {
 					p.checkpoint()
 				}
-				if version == tt.read {
+				if version == tt.seen {
 					_, err := log.Head(t.Context())
 					p.must(err)
 				}
 			}
 			time.Sleep(tt.pause)
 			froms = nil
+			before := store.Calls()
 			if got, err := log.After(t.Context(), tt.read); len(got) != 2 || err != nil {
 				t.Errorf("%s: %v, %v", tt.name, got, err)
 			}
-			if !slices.Equal(froms, tt.wantListing) {
-				t.Errorf("%s: listings from %v", tt.name, froms)
+			if calls := store.Calls() - before; !slices.Equal(froms, tt.wantListing) || calls != int64(len(froms)) {
+				t.Errorf("%s: %d requests, with listings from %v", tt.name, calls, froms)
 			}
 		})
 	}
@@ -534,5 +545,61 @@ func TestACopyCostsOneReadOfACheckpoint(t *testing.T) {
 	})
 	if got, err := Open(store, Options{}).After(t.Context(), 0); len(got) != newest || err != nil {
 		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// The checkpoint lacks the commit's file. A recent listing doesn't outweigh that.
+func TestALateCommitBesideItsOwnCheckpoint(t *testing.T) {
+	p := newPastLog(t)
+	log := p.log()
+	_, err := log.Head(t.Context())
+	p.must(err)
+	p.commit(1, addingLine("a"))
+	p.checkpoint()
+	p.put(CommitName(1), []byte(addingLine("late")), turn(9))
+	if got, err := log.After(t.Context(), 0); err == nil {
+		t.Errorf("the winners are %v", got)
+	}
+	if got, err := log.Locate(t.Context(), 1); got != Buried || err != nil {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
+// A retry has committed the file of a late commit, and a later version has removed it.
+func TestTheRemovalOfARetrysFileDoesNotVouchForALateCommit(t *testing.T) {
+	p := newPastLog(t)
+	p.commit(1, emptyLine)
+	p.commit(2, addingLine("a"))
+	p.commit(3, removingLine("a", unexpired))
+	p.checkpoint()
+	p.put(CommitName(1), []byte(addingLine("a")), turn(9))
+	if got, err := p.log().Locate(t.Context(), 1); got != Unclear || err != nil {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
+// Only a good commit that looks late shows that the times of a log mislead. Version 3 is late.
+func TestOtherSuspectsDoNotExcuseALateCommit(t *testing.T) {
+	for name, arrange := range map[string]func(*pastLog){
+		"an empty one": func(p *pastLog) { p.put(CommitName(2), []byte(emptyLine), turn(9)) },
+		"one that the table has in part": func(p *pastLog) {
+			p.put(CommitName(2), []byte(addingLine("2")+addingLine("other")), turn(9))
+		},
+		"one that begins the chain": func(p *pastLog) { p.delete(CommitName(1)) },
+	} {
+		p := newPastLog(t)
+		for version := int64(1); version <= 4; version++ {
+			p.commit(version, addingLine(fmt.Sprint(version)))
+			if version%2 == 0 {
+				p.checkpoint()
+			}
+		}
+		p.mem.SetModTime(classicName(2), turn(10))
+		p.put(CommitName(3), []byte(addingLine("late")), turn(9))
+		arrange(p)
+		_, err := p.log().After(t.Context(), 1)
+		if gap, ok := errors.AsType[*GapError](err); !ok || gap.Missing[0].Last != 3 {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

@@ -63,6 +63,9 @@ func TestLocate(t *testing.T) {
 		{"a clean-up that left the version before it", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, Buried},
 		{"a later commit that was prepared before, and a clean-up", map[string]int{"4": 4, "5": 3, "5c": 5}, Unclear},
 		{"a checkpoint of unknown time, and a clean-up", map[string]int{"4": 4, "5": 5, "5c": noTime}, Unclear},
+		{"missing after all checkpoints", map[string]int{"3c": 3, "5": 5}, Unclear},
+		{"only a later commit shows it to be late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 10}, Unclear},
+		{"only the oldest of them does", map[string]int{"3c": 3, "4": 7, "5": 9, "6": 5, "7": 9, "7c": 9}, Unclear},
 		{"gone", map[string]int{"7": 7, "7c": 7}, Unclear},
 	} {
 		if got, err := logOf(t, tt.files).Locate(t.Context(), 4); got != tt.want || err != nil {
