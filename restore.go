@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,9 +16,9 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -139,10 +140,12 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 		return nil, err
 	}
 	defer now.Close()
-	// A stray remove only matters for a file that the restore leaves alone. So restore and remove delete their entries.
-	removers, err := removalOps.Removers(now, ctx)
-	if err != nil {
-		return nil, err
+	// A stray remove only matters for a file that the restore leaves alone. So restore deletes its file's entry.
+	removers := map[string]int64{}
+	noteRemover := func(path, vector []byte) {
+		if version, found := removalOps.Remover(now, path, vector); found {
+			removers[action.CanonicalPath(string(path))] = version
+		}
 	}
 	definitions := txn.Actions
 	size := r.t.live.NewCommitSize() // beyond its limit, files are only counted for the refusal
@@ -158,7 +161,6 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	at := r.t.state.Now().UnixMilli()
 	var removed []string
 	remove := func(a *Add) {
-		delete(removers, action.CanonicalPath(a.Path))
 		r.result.FilesRemoved++
 		r.result.BytesRemoved += a.Size
 		removal := a.Removal(&at, true)
@@ -167,7 +169,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 			txn.Actions = append(txn.Actions, removal)
 		}
 	}
-	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove)
+	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove, noteRemover)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +180,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err := size.Err(); err != nil {
 		return nil, err
 	}
-	if err := checkKeptFiles(ctx, now, removers); err != nil {
+	if err := checkKeptFiles(removers); err != nil {
 		return nil, err
 	}
 	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
@@ -194,19 +196,12 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 
 // checkKeptFiles returns an error if a restore would keep a file that the next checkpoint may drop, after a stray
 // remove. The restore removes the files that have taken over its rows, so these rows would be lost.
-func checkKeptFiles(ctx context.Context, now *deltalog.Snapshot, removers map[string]int64) error {
+func checkKeptFiles(removers map[string]int64) error {
 	if len(removers) == 0 {
 		return nil
 	}
-	for a, err := range snapshotOps.BriefAdds(now, ctx) {
-		if err != nil {
-			return err
-		}
-		if version, stray := removers[action.CanonicalPath(a.Path)]; stray {
-			return fmt.Errorf("%s: %w", a.Path, &ledger.StrayRemoveError{Version: version})
-		}
-	}
-	return nil
+	first := slices.Min(slices.Collect(maps.Keys(removers)))
+	return fmt.Errorf("%s: %w", first, &strays.Error{Version: removers[first]})
 }
 
 func replayKey(k action.Key) action.Key { return action.Key{Path: action.ReplayPath(k.Path), DV: k.DV} }

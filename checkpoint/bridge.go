@@ -34,6 +34,7 @@ func init() {
 		BriefRemoves:  (*Checkpoint).briefRemoves,
 		ParsedRemoves: (*Checkpoint).parsedRemoves,
 		MeasureAdds:   (*Checkpoint).measureAdds,
+		HasVectors:    (*Checkpoint).mayHaveVectors,
 		Track:         (*Checkpoint).track,
 	})
 }

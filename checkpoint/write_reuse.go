@@ -175,8 +175,7 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 // the paths, and save [Checkpoint.countAdds] a request.
 func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	root := p.Root.Child(kind)
-	chunks, err := p.Chunks(group, root.Find("deletionVector", "storageType"))
-	hasVectors := err != nil || chunks[0].Nulls != chunks[0].Entries // the reader reports the error
+	hasVectors := p.mayHaveVectors(group, kind)
 	return without(root, func(n *leaf.Node) bool {
 		switch n.Name {
 		case "path", "deletionTimestamp", "storageType", "pathOrInlineDv", "offset":

@@ -24,8 +24,8 @@ type writer interface {
 	) (map[dataFile]*action.Add, error)
 	// confirmRearrangement tests a transaction's undeclared claim that it changes no data.
 	confirmRearrangement(ctx context.Context, txn *Transaction, r *rearrangement) error
-	// checkStrayRemoves rejects a transaction that reuses a file which the next checkpoint may lack.
-	checkStrayRemoves(ctx context.Context, t *candidate) error
+	// logOf returns the log in which the removes before the transaction are looked up, or nil if there is none.
+	logOf(txn *Transaction) *deltalog.Log
 	// markAt returns the high-water mark of row ids, or nil if there is none.
 	markAt(ctx context.Context, txn *Transaction) (*int64, error)
 	// timestampAt returns the in-commit timestamp, or nil if the commit doesn't have to follow it.
@@ -93,7 +93,7 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	if txn.ReadVersion < 0 || takesOverFiles(t.operation) { // a restore means to bring back removed files
 		return t, nil
 	}
-	return t, w.checkStrayRemoves(ctx, t)
+	return t, t.txn.checkStrayRemoves(ctx, w.logOf(txn), t.reusedFiles)
 }
 
 // identify lets checks recognize the transaction's own commit by its id.

@@ -21,7 +21,10 @@ func Check(ctx context.Context, txn *Transaction, winners ...*Winner) (Result, e
 var defaultChecker = Engine{}.checker()
 
 // An Engine checks transactions for a committer that reads and writes the log itself. It has no state, and is safe for
-// concurrent use. The zero Engine compares partition values and statistics, and opens no file.
+// concurrent use. The zero Engine compares partition values and statistics, and opens no data file.
+//
+// If a transaction from a snapshot or an [Index] changes a file that another engine's remove may have missed, the check
+// looks that up in the transaction's log.
 type Engine struct {
 	// Open opens a data file or a file of deletion vectors, by its name below the table's directory, such as
 	// "day=1/part-0.parquet". If it is set, two transactions may both delete rows of one file: see Options.RowLevel.

@@ -56,7 +56,8 @@ type Committer struct {
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
 
-	leaveLimit func() // nil without a SharedLimit
+	leaveLimit    func() // nil without a SharedLimit
+	releaseStrays func()
 }
 
 // NewCommitter returns a committer to the table with the given log. Unless SkipProbe is set, it tests whether the
@@ -112,11 +113,13 @@ func newCommitterWithin(
 	com.tail.ledger = com.ledger
 	com.tail.basis = com.ledger.Basis()
 	com.tail.hazards = com.hazards
+	com.tail.strays = state.Strays
 	com.sizeWinners(limit)
 	if limit != nil {
 		com.join(limit)
 	}
 	com.tail.maxBytes = min(maxRemembered, checker.o.Cache.budget/2)
+	com.limitStrays(limit)
 	com.openDataFiles(limit)
 	com.watch = newWatch(com)
 	com.confirmer = newConfirmer(com)
@@ -171,6 +174,7 @@ func (c *Committer) Close() {
 		c.checker.o.Cache.Close()
 	}
 	c.tail.evict(math.MaxInt64) // keeps only the newest state, for Head
+	c.releaseStrays()
 	if c.leaveLimit != nil {
 		c.leaveLimit()
 	}

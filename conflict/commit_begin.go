@@ -49,6 +49,7 @@ func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
 	if err := txn.readHead(viewOps.ForSelection(c.log, newest)); err != nil {
 		return nil, err
 	}
+	txn.removes = removesUpTo(c.log, txn.ReadVersion)
 	if !c.o.owner.IsTable {
 		txn.confirmation = c.confirmer.expect()
 	}
@@ -312,7 +313,7 @@ func (c *Committer) commitsBetween(
 // advance is [tail.add], and then calls moved with the commit.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	c.hazards.See(fileindex.ForHazards(commit)) // also one that the tail has skipped, and ignores
-	removalOps.ReportFiles(c.log, commit)
+	removalOps.Report(c.log, commit)
 	if known := c.Head(); known == nil || known.Version < commit.Version {
 		c.noteWriter(InfoOf(commit).TxnID, commit.Info)
 	}

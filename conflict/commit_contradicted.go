@@ -15,10 +15,12 @@ import (
 
 func init() {
 	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{
-		Basis:        (*Transaction).basis,
-		Expect:       func(t *Transaction, confirmation int64) { t.confirmation = confirmation },
-		ConfirmPaths: (*Transaction).confirmPaths,
-		YieldFiles:   (*Transaction).yieldFiles,
+		Basis:         (*Transaction).basis,
+		CheckReuse:    (*Transaction).checkReuse,
+		MayHaveStrays: (*Transaction).mayHaveStrays,
+		Expect:        func(t *Transaction, confirmation int64) { t.confirmation = confirmation },
+		ConfirmPaths:  (*Transaction).confirmPaths,
+		YieldFiles:    (*Transaction).yieldFiles,
 	})
 }
 

@@ -27,3 +27,13 @@ func (c *Committer) join(limit *budget.Shared) {
 		leave()
 	}
 }
+
+// straysShare is the part of the tail's memory that the removes of other writers may take, as its inverse.
+const straysShare = 4
+
+// limitStrays counts the removes that the log's users keep against the committer's memory. limit may be nil.
+func (c *Committer) limitStrays(limit *budget.Shared) {
+	recent := c.tail.strays
+	handle := limit.Handle(budget.Commits, func(int64) { recent.Evict() })
+	c.releaseStrays = recent.Own(c.tail.maxBytes/straysShare, handle.Set)
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -76,6 +77,8 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 		written: written.At, existed: written, beganFirst: beganFirst(t), basis: basis,
 	}, nil
 }
+
+func (c *Committer) logOf(*Transaction) *deltalog.Log { return c.log }
 
 // spell reads from the log how it spells the transaction's files.
 func (c *Committer) spell(ctx context.Context, txn *Transaction) (*Transaction, error) {
@@ -173,6 +176,9 @@ func (c *Committer) describe(t *candidate) error {
 	info.SetBool("isBlindAppend", t.blind)
 	if info.EngineInfo() == "" {
 		info.SetString("engineInfo", c.o.Engine)
+	}
+	if t.removesFiles() {
+		strays.MarkOwn(info)
 	}
 	if info.TxnID() == "" {
 		info.SetString("txnId", c.o.NewID())

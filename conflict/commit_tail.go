@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
@@ -58,6 +59,7 @@ type tail struct {
 	handle    *budget.Handle   // may be nil
 	files     *filecache.Cache // of the checks; may be nil
 	hazards   *hazards.Record  // may be nil
+	strays    *strays.Recent   // shares maxBytes with the commits; may be nil
 	ledger    *ledger.Ledger   // may be nil
 	basis     ledger.Basis     // of the versions
 
@@ -259,6 +261,9 @@ func (t *tail) countRestart() {
 	if t.hazards != nil {
 		t.hazards.Forget()
 	}
+	if t.strays != nil {
+		t.strays.Restart()
+	}
 }
 
 func (t *tail) restartCount() int {
@@ -303,7 +308,7 @@ func (t *tail) add(c *deltalog.Commit, table string) {
 	}
 	t.wholeBytes += wholeSize(c)
 	t.handle.Touch()
-	t.reduce(t.maxBytes)
+	t.reduce(max(t.maxBytes-t.strays.Bytes(), 0))
 	t.moves = append(t.moves, c)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // describe returns the commitInfo of a version that has members, without a txnId.
@@ -22,6 +23,9 @@ func (v *versionBuilder) describe() *action.CommitInfo {
 	}
 	if info.EngineInfo() == "" {
 		info.SetString("engineInfo", "deltaskip") // not the committer's own: readers trust statistics by their engine
+	}
+	if slices.ContainsFunc(v.members, (*candidate).removesFiles) {
+		strays.MarkOwn(info)
 	}
 	return info
 }

@@ -23,6 +23,9 @@ func (caller) describe(t *candidate) error {
 	return nil
 }
 
+// logOf returns the log that the transaction has come from.
+func (caller) logOf(txn *Transaction) *deltalog.Log { return txn.removes.log }
+
 func (caller) spell(_ context.Context, txn *Transaction) (*Transaction, error) {
 	if len(txn.respellable()) == 0 {
 		return txn, nil

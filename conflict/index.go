@@ -80,7 +80,10 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 }
 
 // Close frees the memory of the index, and ends its work in the background. Later selections scan the log.
-func (x *Index) Close() { x.files.Close() }
+func (x *Index) Close() {
+	x.files.Close()
+	logOps.State(x.log).Strays.Evict()
+}
 
 // Head returns the newest version that the index has seen in the log, without a request.
 func (x *Index) Head() *deltalog.Head {
@@ -127,6 +130,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 		return nil, err
 	}
 	txn.origin = origin{index: x, jumps: newest.jumps}
+	txn.removes = removesUpTo(x.log, txn.ReadVersion)
 	txn.confirmation = confirmation
 	return txn, nil
 }

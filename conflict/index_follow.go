@@ -53,7 +53,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 
 	// The first poll confirms the batches. OpenIndex doesn't, because a committer may never use its index.
 	if head, err = tailOps.WithBatches(x.log, ctx, head); err != nil { // the log may no longer have that version
-		x.hazards.Forget()
+		x.forgetHistory()
 		return x.jump(ctx, forgetFiles)
 	}
 	began := time.Now()
@@ -67,7 +67,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 	}
 	x.noteFound(len(files))
 	if !continued {
-		x.hazards.Forget()
+		x.forgetHistory()
 	}
 	if !continued || x.files.PrefersCheckpoint(ctx, head.Version, len(files)) {
 		return x.jump(ctx, forgetFiles)
@@ -100,6 +100,12 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 	newest.NewestAt = began
 	x.move(jumps, &newest, nil)
 	return pollResult{head: &newest, jumps: jumps}, nil
+}
+
+// forgetHistory drops what the log's users know of earlier commits, because the log doesn't continue them.
+func (x *Index) forgetHistory() {
+	x.hazards.Forget()
+	logOps.State(x.log).Strays.Restart()
 }
 
 // expected returns the newest version that a poll reads without waiting for its listing. A busy table has about as many

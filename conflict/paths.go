@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // This package compares paths in two ways, with a type for each. The log can spell one data file in several ways, such
@@ -127,7 +128,7 @@ func (t *Transaction) respellable() map[dataFile]bool {
 	var removed map[dataFile]bool // whose paths have other spellings
 	for _, a := range t.Actions {
 		r, _ := a.(*action.Remove)
-		if r == nil || hasOneSpelling(r.Path) {
+		if r == nil || strays.HasOneSpelling(r.Path) {
 			continue
 		}
 		file := dataFileOf(r.Path)
@@ -254,31 +255,6 @@ func (c *Checker) searchPaths(ctx context.Context, s *deltalog.Snapshot, wanted 
 	}
 	return found, nil
 }
-
-// hasOneSpelling reports whether all writers spell a path in the same way. This is so if the path has only characters
-// that no writer escapes, and is not a local path, because local paths have many schemes.
-func hasOneSpelling(path string) bool {
-	if strings.HasPrefix(path, "/") || strings.HasPrefix(path, "file:") {
-		return false
-	}
-	if _, rest, ok := strings.Cut(path, "://"); ok {
-		path = rest
-	}
-	for i := range len(path) {
-		if !neverEscaped[path[i]] {
-			return false
-		}
-	}
-	return true
-}
-
-// neverEscaped marks the bytes that all writers leave as they are. Comparisons would be mispredicted in each UUID.
-var neverEscaped = func() (marks [256]bool) {
-	for _, c := range "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.=/" {
-		marks[c] = true
-	}
-	return marks
-}()
 
 // tookEffect reports whether a winner's removes took their files out of the table. Removes don't take effect if their
 // writer spells paths differently from the log. The rows that the winner moved are then in the table twice.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // Three spellings of one data file. Readers of the log treat them as three files.
@@ -198,7 +199,7 @@ func TestSpellings(t *testing.T) {
 		"100%": false, "a~b": false,
 		"/t/f": false, "file:///t/f": false,
 	} {
-		if hasOneSpelling(path) != one {
+		if strays.HasOneSpelling(path) != one {
 			t.Errorf("%s: one spelling is %t", path, !one)
 		}
 	}

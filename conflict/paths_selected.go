@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // A selection takes its paths from the log, so a commit needn't look them up. Those that a caller has put into
@@ -15,7 +16,7 @@ func (t *Transaction) confirmPaths(paths ...string) {
 	confirmed := map[string]bool{}
 	maps.Copy(confirmed, t.confirmed)
 	keep := func(path string) {
-		if !hasOneSpelling(path) {
+		if !strays.HasOneSpelling(path) {
 			confirmed[path] = true
 		}
 	}
@@ -35,7 +36,7 @@ func (t *Transaction) hasSelection() bool {
 
 // doubtsPath reports whether the read version may have a file under another spelling of its path.
 func (t *Transaction) doubtsPath(path string) bool {
-	if hasOneSpelling(path) {
+	if strays.HasOneSpelling(path) {
 		return false
 	}
 	_, selected := t.selected[path]

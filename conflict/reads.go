@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -412,7 +413,7 @@ func (t *candidate) countAsRead(f *ReadFile) bool {
 // path in another way. The winner has then doubled the file's rows, so no check by rows may lift a conflict over it.
 func (t *candidate) countRemovedAsRead(f *ReadFile) bool {
 	isNew := t.countAsRead(f)
-	if isNew && !hasOneSpelling(f.Path) {
+	if isNew && !strays.HasOneSpelling(f.Path) {
 		put(&t.read.split, dataFileOf(f.Path), true)
 	}
 	return isNew

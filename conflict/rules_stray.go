@@ -3,93 +3,204 @@ package conflict
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/filehash"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // A stray remove names a file of the table, but with another deletion vector or another spelling of its path. The file
-// stays in the table, yet the next checkpoint may drop it: see package ledger. If a transaction adds that file again,
-// or copies its rows, the table can end up with these rows twice. So such a transaction is rejected until a checkpoint
-// shows whether the table has the file.
+// stays in the table, yet the next checkpoint may drop it: see package strays. So a transaction that adds that file
+// again, or copies its rows, is rejected until a checkpoint shows whether the table has the file.
 //
 // This file handles removes up to the read version. A later remove is a conflict, because checkRemovedFiles compares
 // data files.
 
-// A suspect is a file that a transaction reuses, although an earlier commit has removed it. Either that remove was
-// stray, or the file is gone from the table. Only a lookup in the table shows which.
-type suspect struct {
-	path    string // as the transaction spells it
-	remover int64  // the version that has the remove
+// earlierRemoves are the removes up to a transaction's read version, as they were known when it began.
+type earlierRemoves struct {
+	view strays.View
+	log  *deltalog.Log // that the transaction has come from
 }
 
-func hashOfDataFile(path string) uint64 { return filehash.DataFile([]byte(path)) }
+func removesUpTo(log *deltalog.Log, version int64) earlierRemoves {
+	return earlierRemoves{view: logOps.State(log).Strays.View(version), log: log}
+}
 
-// suspects returns the files that the transaction reuses, and whose last action up to the read version was a remove.
-// It only asks the ledger, so it makes no request.
-//
-// A transaction reuses each file that it adds. It also reuses each file that it removes, because its new files may have
-// copies of the rows. That doesn't apply to an overwrite, or to a transaction that adds nothing.
-func (t *candidate) suspects(view ledger.Basis) (found map[dataFile]suspect) {
-	if !view.HasRemovals() || t.read.adds.len() == 0 {
-		return nil
+// A reusedFile is a file that may be in the table, and whose rows a transaction keeps there.
+type reusedFile struct {
+	path   string // as the transaction spells it
+	vector *action.DeletionVector
+	// isExpected means that the transaction assumes that its read version has the file. Otherwise the file may be new,
+	// or the transaction may mean to bring it back.
+	isExpected bool
+}
+
+func (f reusedFile) id() strays.File {
+	return strays.FileOf([]byte(f.path), []byte(f.vector.UniqueID()))
+}
+
+// needsAllRemoves reports whether the file is worth reading commits for. The new files of appends aren't.
+func (f reusedFile) needsAllRemoves() bool {
+	return f.vector != nil || f.isExpected && !strays.HasOneSpelling(f.path)
+}
+
+func (t *candidate) removesFiles() bool { return t.read.removes.len() > 0 }
+
+// reusedFiles yields each file that the transaction adds. It also yields each file that it removes, because its new
+// files may have copies of the rows. That doesn't apply to a transaction that adds nothing, or to an overwrite of whole
+// files.
+func (t *candidate) reusedFiles(yield func(reusedFile) bool) {
+	if t.read.adds.len() == 0 {
+		return
 	}
-	copiesRows := !operation.SummaryOf(t.info).Overwrites()
+	hasRemoves := t.removesFiles()
+	copiesRows := hasRemoves && mayCopyRows(t.info)
 	for _, a := range t.actions {
-		var path string
 		switch a := a.(type) {
-		case *action.Add:
-			path = a.Path
 		case *action.Remove:
-			if !copiesRows {
+			isReused := copiesRows || t.read.adds.get(dataFileOf(a.Path)) != nil
+			if isReused && !yield(reusedFile{path: a.Path, vector: a.DeletionVector, isExpected: true}) {
+				return
+			}
+		case *action.Add:
+			if hasRemoves && t.read.removes.get(dataFileOf(a.Path)) != nil { // the remove names the table's file
 				continue
 			}
-			path = a.Path
-		default:
-			continue
-		}
-		if version, removed := view.Remover(hashOfDataFile(path), t.txn.ReadVersion); removed {
-			put(&found, dataFileOf(path), suspect{path: path, remover: version})
+			isRead := len(t.read.files) > 0 && t.read.files[dataFileOf(a.Path)] != nil
+			isExpected := isRead || !a.DataChange && !hasRemoves
+			if !yield(reusedFile{path: a.Path, vector: a.DeletionVector, isExpected: isExpected}) {
+				return
+			}
 		}
 	}
-	return found
 }
 
-// expects reports whether the transaction assumes that its read version has a suspect. It does if it has read or
-// removes the file, or if it only updates the file's add. Otherwise it may mean to bring back a removed file.
-func (t *candidate) expects(file dataFile) bool {
-	if t.read.removes.get(file) != nil || t.read.files[file] != nil {
-		return true
+func mayCopyRows(info *action.CommitInfo) bool {
+	summary := operation.SummaryOf(info)
+	return !summary.Overwrites() || summary.CopiesRows()
+}
+
+// checkStrayRemoves rejects a transaction that reuses a file which the next checkpoint may lack. Without a log, nothing
+// is known of earlier removes.
+func (t *Transaction) checkStrayRemoves(ctx context.Context, log *deltalog.Log, files iter.Seq[reusedFile]) error {
+	if log == nil {
+		return nil
 	}
-	return !t.read.adds.get(file).DataChange && t.read.removes.len() == 0
+	suspects, err := t.suspects(ctx, log, files)
+	if err != nil {
+		return errtext.Errorf("conflict: not committed: reading the removes up to version %d: %w", t.ReadVersion, err)
+	}
+	if len(suspects) == 0 {
+		return nil
+	}
+	return t.lookUpSuspects(ctx, log, suspects)
 }
 
-// strayRefusal returns the error for the suspects that are in doubt, or nil if there are none.
-func strayRefusal(doubted []suspect) error {
+// suspects returns the reused files that a remove may have missed. Usually there are none.
+func (t *Transaction) suspects(
+	ctx context.Context, log *deltalog.Log, files iter.Seq[reusedFile],
+) (found []reusedFile, err error) {
+	needsAll := false
+	for f := range files {
+		needsAll = needsAll || f.needsAllRemoves()
+	}
+	view := t.viewOfRemoves(ctx, log, needsAll)
+	lacksRemoves := needsAll && !view.IsComplete()
+	if lacksRemoves {
+		if view, lacksRemoves, err = removalOps.Complete(log, ctx, view); err != nil {
+			return nil, err
+		}
+	}
+	if view.IsEmpty() && !lacksRemoves {
+		return nil, nil
+	}
+	for f := range files {
+		if _, isMissed := view.Remover(f.id()); isMissed || lacksRemoves && f.needsAllRemoves() {
+			found = append(found, f)
+		}
+	}
+	return found, nil
+}
+
+// viewOfRemoves returns what is known of the removes up to the read version.
+func (t *Transaction) viewOfRemoves(ctx context.Context, log *deltalog.Log, needsAll bool) strays.View {
+	view := t.removes.view
+	if view.IsZero() || t.reused() {
+		recent := logOps.State(log).Strays
+		if needsAll && !recent.HasListed() {
+			_, _ = log.HeadAt(ctx, t.ReadVersion) // it finds the checkpoint. After an error, a lookup decides
+		}
+		view = recent.View(t.ReadVersion)
+	}
+	if t.hasSelection() {
+		return view
+	}
+	return view.ForOwnList()
+}
+
+// lookUpSuspects decides by a new snapshot, which has the newest checkpoint.
+func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, suspects []reusedFile) error {
+	version := t.ReadVersion
+	removers, err := removersAt(ctx, log, version, suspects)
+	if err != nil {
+		return errtext.Errorf("conflict: not committed: looking up the removed files of version %d: %w", version, err)
+	}
+	var doubted []string
+	for _, f := range suspects {
+		switch remover, isLive := removers[f.id().Data]; {
+		case isLive && remover >= 0:
+			doubted = append(doubted, f.path)
+		case !isLive && f.isExpected: // a checkpoint has dropped the file since it was selected
+			logOps.State(log).Ledger.Basis().Contradict(version)
+			t.basis().Contradict(version) // the transaction may come from another Log
+			return contradictedError(t)
+		}
+	}
 	if len(doubted) == 0 {
 		return nil
 	}
-	first := slices.MinFunc(doubted, func(a, b suspect) int { return strings.Compare(a.path, b.path) })
-	reason := &ledger.StrayRemoveError{Version: first.remover}
-	for _, s := range doubted {
-		reason.Paths = append(reason.Paths, s.path)
-	}
-	return fmt.Errorf("conflict: not committed: %s: %w", first.path, reason)
+	first := slices.MinFunc(doubted, strings.Compare)
+	reason := &strays.Error{Version: removers[reusedFile{path: first}.id().Data], Paths: doubted}
+	return fmt.Errorf("conflict: not committed: %s: %w", first, reason)
 }
 
-// checkStrayRemoves can't look up the suspects, because an Engine has no log. So it rejects each suspect that the
-// transaction expects, unless the transaction has read from a checkpoint that includes the remove.
-func (caller) checkStrayRemoves(_ context.Context, t *candidate) error {
-	view := t.txn.basis()
-	var doubted []suspect
-	for file, s := range t.suspects(view) {
-		if t.expects(file) && view.Checkpoint.Version < s.remover {
-			doubted = append(doubted, s)
-		}
+// removersAt returns those data files that a version has, each with the version of its stray remove, or -1.
+func removersAt(ctx context.Context, log *deltalog.Log, version int64, files []reusedFile) (map[uint64]int64, error) {
+	logOps.State(log).Strays.WantPlain()
+	s, err := logSnapshots{log}.snapshotAt(ctx, version)
+	if err != nil {
+		return nil, err
 	}
-	return strayRefusal(doubted)
+	defer s.Close() // only read: nothing is lost when closing fails
+	wanted := map[uint64]bool{}
+	for _, f := range files {
+		wanted[f.id().Data] = true
+	}
+	return removalOps.LookUp(s, ctx, wanted)
+}
+
+// mayHaveStrays reports whether a remove may have missed a file of a version that the transaction's log has read. It
+// makes no request.
+func (t *Transaction) mayHaveStrays() bool {
+	view := t.removes.view
+	return !view.IsEmpty() || !view.IsComplete() && logOps.State(t.removes.log).Strays.WantsPlain()
+}
+
+// checkReuse is for a dry run. It returns the error that a commit would get for keeping the rows of some files, which
+// were selected for the transaction.
+func (t *Transaction) checkReuse(ctx context.Context, adds []*action.Add) error {
+	selecting := *t
+	selecting.confirmPaths()
+	return selecting.checkStrayRemoves(ctx, t.removes.log, func(yield func(reusedFile) bool) {
+		for _, add := range adds {
+			if !yield(reusedFile{path: add.Path, vector: add.DeletionVector, isExpected: true}) {
+				return
+			}
+		}
+	})
 }

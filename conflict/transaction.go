@@ -36,6 +36,7 @@ type Transaction struct {
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
 	began         time.Time      // when they were filled in
 	origin        origin         // of head; zero unless an Index has begun the transaction
+	removes       earlierRemoves // up to head; zero if the caller set the fields
 	confirmation  int64          // of the table, which began with the transaction; 0 if there is none
 	describedAs   string         // the id that Describe has made, which no other transaction has
 	// filledMark and filledTimestamp show whether the caller has changed these fields since.
@@ -423,7 +424,9 @@ func (t *Transaction) ReadFrom(s *deltalog.Snapshot) error {
 		}
 		t.selected = nil
 	}
-	return t.readHead(s.Head())
+	err := t.readHead(s.Head())
+	t.removes = earlierRemoves{view: removalOps.View(s), log: removalOps.LogOf(s)}
+	return err
 }
 
 func (t *Transaction) readHead(h *deltalog.Head) error {
@@ -439,6 +442,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.head, t.Txns = h, nil
 	t.began = time.Now()
 	t.origin = origin{}
+	t.removes = earlierRemoves{}
 	t.confirmation = 0
 	if tailOps.ListsBatches(h) {
 		batches, _ := h.Txns()

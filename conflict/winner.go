@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 )
 
 // A winner is a commit that got in before the loser. It is shared, and freed when its last reference is released.
@@ -270,7 +271,7 @@ func (w *winner) removedFiles() *removedFiles {
 			} else {
 				index.byFile[file] = i
 			}
-			if !hasOneSpelling(r.Path) {
+			if !strays.HasOneSpelling(r.Path) {
 				index.respellable = append(index.respellable, r)
 			}
 			index.changeData = index.changeData || r.DataChange

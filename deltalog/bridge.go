@@ -6,6 +6,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -24,10 +25,14 @@ func init() {
 		Verified:       (*Snapshot).verified,
 		WithCorrection: (*Snapshot).withCorrection,
 	})
-	bridge.Register(bridge.Removals[Log, Snapshot, Commit]{
-		CheckKept:   (*Snapshot).checkKept,
-		ReportFiles: (*Log).reportFiles,
-		Removers:    (*Snapshot).removers,
+	bridge.Register(bridge.Removals[Log, Snapshot, Commit, strays.View]{
+		CheckKept: (*Snapshot).checkKept,
+		Complete:  (*Log).completeRemoves,
+		LogOf:     func(s *Snapshot) *Log { return s.log },
+		LookUp:    (*Snapshot).lookUpStrays,
+		Remover:   (*Snapshot).remover,
+		Report:    (*Log).reportRemoves,
+		View:      (*Snapshot).strayView,
 	})
 	bridge.Register(bridge.Differences[Snapshot]{Diff: diff})
 	bridge.Register(bridge.Scans[Snapshot, colstats.Layout, BatchOptions, colstats.Batch]{Batches: (*Snapshot).batches})

@@ -165,7 +165,7 @@ func (s summary) plus(commits []summaryChange) summary {
 }
 
 func (l *Log) summaryChanges(ctx context.Context, commits []CommitFile) ([]summaryChange, error) {
-	changes, err := l.changes(ctx, commits)
+	changes, err := l.changes(ctx, commits, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +203,7 @@ func (l *Log) replayed(ctx context.Context, seg *segment) (*Snapshot, error) {
 	var t tail
 	err := s.open(ctx, seg.checkpoint, nil)
 	if err == nil {
-		t = l.tail(ctx, s.segment, l.newReplay(false), nil)
+		t = l.tail(ctx, s.segment, l.newReplay(false), nil, nil)
 		err = t.err
 	}
 	if err != nil {

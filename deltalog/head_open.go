@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 )
@@ -64,11 +65,16 @@ func (l *Log) follow(
 	defer cancel()
 	var g errgroup.Group
 	var changes []change
+	based := make(chan struct{})
 	g.Go(func() (err error) {
-		changes, err = l.changes(reading, commits)
+		changes, err = l.changes(reading, commits, based)
 		return err
 	})
 	h, err := base(ctx)
+	if err == nil {
+		l.state.Strays.SeeProtocol(h.Protocol)
+	}
+	close(based)
 	if err != nil {
 		cancel()
 		_ = g.Wait()
@@ -196,8 +202,9 @@ type change struct {
 	fileCounts fileCounts
 }
 
-// changes reads what commits change. With an error, it returns the changes up to the invalid line.
-func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, error) {
+// changes reads what commits change. With an error, it returns the changes up to the invalid line. based is as for
+// [Log.collectRemoves].
+func (l *Log) changes(ctx context.Context, commits []CommitFile, based <-chan struct{}) ([]change, error) {
 	all := make([]change, len(commits))
 	for i, c := range commits {
 		all[i].commit = Commit{Version: c.Version, Entry: c.Entry}
@@ -205,11 +212,17 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 	prints := make([]ledger.Fingerprint, len(commits))
 	chunks := l.chunks(selection{commits: commits, prints: prints, replaying: true})
 	scan := func(_ context.Context, c *chunk) ([]changingLine, error) { return l.changesIn(c, commits) }
+	removes := l.collectRemoves(l.state.Strays.NewRecord(), commits, 0, make([]writer, len(commits)), based)
 	for lines, err := range ordered.Map(ctx, l.o.Workers, chunks, scan, nil) {
 		for _, line := range lines {
+			if info, ok := line.action.(*action.CommitInfo); ok {
+				removes.writers[line.commit] = writerOf(info)
+			}
 			if line.action != nil {
 				all[line.commit].commit.put(line.action)
+				removes.seeAction(line.action)
 			} else {
+				removes.seeFile(line.commit, line.file)
 				all[line.commit].fileCounts.count(line.kind, line.size, line.dataChange)
 			}
 		}
@@ -217,6 +230,7 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile) ([]change, erro
 			return all, err
 		}
 	}
+	removes.finish()
 	for i, f := range prints {
 		all[i].commit.hash = f.Text()
 	}
@@ -230,6 +244,7 @@ type changingLine struct {
 	kind       colstats.LineKind
 	size       int64
 	dataChange bool
+	file       fileAction // only from [Log.changesIn]
 }
 
 // changesIn parses the lines of a chunk.
@@ -245,6 +260,7 @@ func (l *Log) changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) 
 			case colstats.AddLine, colstats.RemoveLine:
 				err = action.CheckInside(line.Path)
 				change.size = sizeIn(text)
+				change.file = fileActionOf(filehash.KeyOf(line.Path, line.DeletionVector), &line)
 			case colstats.CommitInfoLine, colstats.MetadataLine, colstats.ProtocolLine, colstats.TxnLine,
 				colstats.DomainMetadataLine:
 				if change.action, err = action.Parse(text); errors.Is(err, action.ErrEmpty) {

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,6 +25,8 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 	}
 	if last == math.MaxInt64 {
 		l.state.Ledger.SeeCheckpoint(newest, from, ls.basis)
+		end, _ := ls.newest()
+		l.state.Strays.SeeCheckpoint(newest.Version, strays.Range{First: from, Last: end})
 		if n := len(ls.commits); n > 0 {
 			l.state.Ledger.SeeEnd(ls.commits[n-1].Version, ls.commits[n-1].Entry, ls.began)
 		}

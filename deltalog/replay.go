@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,6 +23,10 @@ type replay struct {
 	// For each commit: the lines with valid adds and with valid removes.
 	adds, removes []lineSet
 	trust         []colstats.Trust // for each commit: trust in the statistics that it computed itself
+	writers       []writer         // for each commit
+	// strays has the removes that may have missed their files. Later replays share it, and add their commits.
+	strays     *strays.Record
+	hasVectors bool // an add has a deletion vector
 	// shared says for each commit whether its lines belong to an earlier replay, and must be copied before a change.
 	shared []bool
 	cache  commitCache
@@ -39,7 +44,7 @@ type replay struct {
 
 // newReplay returns the replay of no commits.
 func (l *Log) newReplay(lowMemory bool) *replay {
-	r := &replay{last: new(keyIndex)}
+	r := &replay{last: new(keyIndex), strays: strays.NewRecord()}
 	if lowMemory {
 		r.summaryChanges = []summaryChange{}
 	}
@@ -58,6 +63,9 @@ func (r *replay) next(commits []CommitFile) *replay {
 	next.adds = append(make([]lineSet, 0, n), r.adds...)[:n]
 	next.removes = append(make([]lineSet, 0, n), r.removes...)[:n]
 	next.trust = append(make([]colstats.Trust, 0, n), r.trust...)[:n]
+	next.writers = append(make([]writer, 0, n), r.writers...)[:n]
+	next.strays = r.strays
+	next.hasVectors = r.hasVectors
 	next.prints = append(make([]ledger.Fingerprint, 0, n), r.prints...)[:n]
 	if r.summaryChanges != nil {
 		next.summaryChanges = append(make([]summaryChange, 0, n), r.summaryChanges...)[:n]
@@ -98,6 +106,8 @@ type chunkContent struct {
 	infos   []infoAt
 	changes []changingLine // only if the replay has summaryChanges
 	hashes  []uint64       // likewise
+
+	hasVectors bool // an add has a deletion vector
 }
 
 // An infoAt is what a commit's commitInfo says about its statistics and its files.
@@ -105,52 +115,55 @@ type infoAt struct {
 	commit    int32
 	trust     colstats.Trust
 	operation string
-	exact     bool // see ledger.MatchesExactly
+	writer    writer
 }
 
 type keyAt struct {
-	key      filehash.Key
-	dataFile uint64
-	at       place
-	add      bool
+	key filehash.Key
+	at  place
+	fileAction
 }
 
 // replay reads the commits of a segment once, unless an earlier replay has read them. It calls other with
-// the actions that aren't about files, in log order.
+// the actions that aren't about files, in log order. based is as for [Log.collectRemoves].
 func (l *Log) replay(
-	ctx context.Context, commits []CommitFile, before *replay, other func(action.Action),
+	ctx context.Context, commits []CommitFile, before *replay, based <-chan struct{}, other func(action.Action),
 ) (*replay, error) {
 	r := before.next(commits)
+	first := len(before.adds)
 	source := l.chunks(selection{
-		commits: commits, first: len(before.adds), cache: &r.cache, prints: r.prints, replaying: true,
+		commits: commits, first: first, cache: &r.cache, prints: r.prints, replaying: true,
 	})
 	scan := func(_ context.Context, c *chunk) (chunkContent, error) { return r.scan(c, commits, l.cached()) }
-	reporter := fileReporter{ledger: l.state.Ledger, commits: commits, exact: map[int32]bool{}}
+	removes := l.collectRemoves(r.strays, commits, first, r.writers, based)
 	for f, err := range ordered.Map(ctx, l.o.Workers, source, scan, nil) {
 		for _, a := range f.actions { // includes the actions before an error: a protocol among them may explain it
 			other(a)
+			removes.seeAction(a)
 		}
 		if err != nil {
 			return nil, err
 		}
-		reporter.see(f)
-		for _, k := range f.keys {
-			r.put(k)
-		}
-		if len(f.hashes) > 0 {
-			r.hashes = append(r.hashes, f.hashes)
-		}
 		for _, i := range f.infos {
 			r.trust[i.commit] = i.trust
+			r.writers[i.commit] = i.writer
 			if r.summaryChanges != nil {
 				r.summaryChanges[i.commit].operation = i.operation
 			}
+		}
+		for _, k := range f.keys {
+			r.put(k)
+			removes.seeFile(k.at.commit, k.fileAction)
+		}
+		r.hasVectors = r.hasVectors || f.hasVectors
+		if len(f.hashes) > 0 {
+			r.hashes = append(r.hashes, f.hashes)
 		}
 		for _, line := range f.changes {
 			r.summaryChanges[line.commit].note(line)
 		}
 	}
-	reporter.flush()
+	removes.finish()
 	return r, nil
 }
 
@@ -192,8 +205,8 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 				return f, damaged(store, *file, int(at.line), err)
 			}
 			key := filehash.KeyOf(line.Path, line.DeletionVector)
-			dataFile := filehash.DataFileBy(key, line.Path, line.DeletionVector)
-			f.keys = append(f.keys, keyAt{key, dataFile, at, line.Kind == colstats.AddLine})
+			f.keys = append(f.keys, keyAt{key, at, fileActionOf(key, &line)})
+			f.hasVectors = f.hasVectors || line.Kind == colstats.AddLine && len(line.DeletionVector) > 0
 			if r.summaryChanges != nil {
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
@@ -203,7 +216,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 			if info, err := parse[*action.CommitInfo](text); err == nil {
 				operation := info.Operation()
 				trust := colstats.TrustOf(info.EngineInfo(), operation)
-				f.infos = append(f.infos, infoAt{at.commit, trust, operation, ledger.MatchesExactly(info)})
+				f.infos = append(f.infos, infoAt{at.commit, trust, operation, writerOf(info)})
 			}
 			if int(at.commit) < len(commits)-1 {
 				continue // only the commitInfo of the newest commit is part of a snapshot

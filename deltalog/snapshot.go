@@ -185,8 +185,11 @@ func (l *Log) build(
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	commits := make(chan tail, 1)
-	go func() { commits <- l.tail(reading, seg, empty, head) }()
+	based := make(chan struct{})
+	go func() { commits <- l.tail(reading, seg, empty, based, head) }()
 	err := s.open(ctx, seg.checkpoint, hinted)
+	l.state.Strays.SeeProtocol(s.Protocol)
+	close(based)
 	if err != nil {
 		cancel()
 	}
@@ -233,9 +236,13 @@ type tail struct {
 	err     error
 }
 
-// tail reads the commits of a segment. before is the earlier replay, or an empty one. head may be nil.
-func (l *Log) tail(ctx context.Context, seg *segment, before *replay, head *earlyOpen[logstore.File]) (t tail) {
-	t.replay, t.err = l.replay(ctx, seg.commits, before, func(a action.Action) { t.actions = append(t.actions, a) })
+// tail reads the commits of a segment. before is the earlier replay, or an empty one. based is as for
+// [Log.collectRemoves]. head may be nil.
+func (l *Log) tail(
+	ctx context.Context, seg *segment, before *replay, based <-chan struct{}, head *earlyOpen[logstore.File],
+) (t tail) {
+	note := func(a action.Action) { t.actions = append(t.actions, a) }
+	t.replay, t.err = l.replay(ctx, seg.commits, before, based, note)
 	if t.err != nil || seg.head == nil || len(seg.commits) > 0 {
 		return t
 	}

@@ -40,18 +40,19 @@ const (
 )
 
 // diff calls onlyThen with the add of each file that only then has, and onlyNow likewise, in log order. The callbacks
-// may keep and change the adds. diff also returns the totals of both snapshots.
+// may keep and change the adds. Before that, it calls eachThen with each file of then, at least once. diff also
+// returns the totals of both snapshots.
 func diff(
-	ctx context.Context, then, now *Snapshot, onlyThen, onlyNow func(*action.Add),
+	ctx context.Context, then, now *Snapshot, onlyThen, onlyNow func(*action.Add), eachThen func(path, vector []byte),
 ) (thenTotals, nowTotals storedadds.Totals, err error) {
 	then = then.current()
 	now, mayDiffer := now.current().since(then)
 	buckets := min(max(now.mostFiles(), 0)/filesPerBucket+1, maxBuckets)
-	before, err := then.tally(ctx, buckets, mayDiffer, storedadds.Totals{})
+	before, err := then.tally(ctx, buckets, mayDiffer, storedadds.Totals{}, eachThen)
 	if err != nil {
 		return thenTotals, nowTotals, err
 	}
-	after, err := now.tally(ctx, buckets, mayDiffer, before.common)
+	after, err := now.tally(ctx, buckets, mayDiffer, before.common, func(_, _ []byte) {})
 	if err != nil {
 		return thenTotals, nowTotals, err
 	}
@@ -128,11 +129,14 @@ type tally struct {
 	sums   bucketSums        // of the other files
 }
 
-// tally counts the files of the snapshot, on top of some common files that were counted before.
+// tally counts the files of the snapshot, on top of some common files that were counted before. It calls visit with
+// each file.
 func (s *Snapshot) tally(
 	ctx context.Context, buckets int64, mayDiffer func(filehash.Key) bool, common storedadds.Totals,
+	visit func(path, vector []byte),
 ) (t tally, err error) {
 	count := func(m *storedadds.Measure) {
+		visit(m.Path, m.Vector)
 		records, known := colstats.Statistics(m.Stats).NumRecords()
 		addTo := func(sum *storedadds.Totals) {
 			sum.Files++

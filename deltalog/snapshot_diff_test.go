@@ -66,7 +66,8 @@ func TestDiffAgreesWithAddsOnGoldenTables(t *testing.T) {
 				}
 				before := sideOf(nil, nil)
 				after := sideOf(nil, nil)
-				before.Totals, after.Totals, err = differenceOps.Diff(t.Context(), then, now, before.note, after.note)
+				before.Totals, after.Totals, err = differenceOps.Diff(
+					t.Context(), then, now, before.note, after.note, func(_, _ []byte) {})
 				want := []side{sideOf(thenAdds, nowAdds), sideOf(nowAdds, thenAdds)}
 				if diff := cmp.Diff(want, []side{before, after}); diff != "" || err != nil {
 					t.Errorf("since version %d: %v (-want +got):\n%s", version, err, diff)

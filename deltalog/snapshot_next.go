@@ -50,7 +50,7 @@ func (s *Snapshot) next(ctx context.Context, seg *segment) *Snapshot {
 		return &next
 	}
 	next.Txns, next.Domains = maps.Clone(s.Txns), maps.Clone(s.Domains)
-	if err := next.advance(seg, s.log.tail(ctx, seg, s.replay, nil)); err != nil {
+	if err := next.advance(seg, s.log.tail(ctx, seg, s.replay, nil, nil)); err != nil {
 		next.Close()
 		return nil
 	}

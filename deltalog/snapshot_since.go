@@ -28,7 +28,7 @@ func (s *Snapshot) SeenHashes(ctx context.Context) (_ []uint64, err error) {
 	r := s.replay
 	if r.summaryChanges == nil {
 		const lowMemory = true
-		r, err = s.log.replay(ctx, s.segment.commits, s.log.newReplay(lowMemory), func(action.Action) {})
+		r, err = s.log.replay(ctx, s.segment.commits, s.log.newReplay(lowMemory), nil, func(action.Action) {})
 		if err != nil {
 			return nil, err
 		}

@@ -156,6 +156,7 @@ func attemptCheckpoint(
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
 	}
+	logOps.State(log).Strays.SeeOwnCheckpoint(s.Version)
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
 	done.Corrected = w.Mismatch != nil && w.Mismatch.CheckpointWrong
 	done.note(w.Verification)

@@ -13,12 +13,13 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 var (
-	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit]]()
+	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit, strays.View]]()
 	tableOps       = bridge.Of[bridge.Alterations[deltaskip.Table, deltaskip.Transaction, deltaskip.Committed]]()
 	transactionOps = bridge.Of[bridge.Transactions[deltaskip.Transaction, ledger.Basis]]()
 )
@@ -110,15 +111,11 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 	if err != nil {
 		return nil, err
 	}
-	removers, err := removalOps.Removers(s, ctx)
-	if err != nil {
-		return nil, err
-	}
 	var adds []*action.Add
 	for _, add := range live {
 		// The committer would reject such a file, too, but with it the whole batch.
-		if version, stray := removers[action.CanonicalPath(add.Path)]; stray {
-			r.refuse(add.Path, &ledger.StrayRemoveError{Version: version})
+		if refusal := strayRefusal(s, add); refusal != nil {
+			r.refuse(add.Path, refusal)
 			continue
 		}
 		file := r.batch.files[add.Path]
@@ -132,6 +129,14 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 		}
 	}
 	return adds, nil
+}
+
+// strayRefusal returns an error if a remove has missed a file of a snapshot.
+func strayRefusal(s *deltalog.Snapshot, add *action.Add) error {
+	if version, found := removalOps.Remover(s, []byte(add.Path), []byte(add.DeletionVector.UniqueID())); found {
+		return &strays.Error{Version: version}
+	}
+	return nil
 }
 
 // isSameFile reports whether two adds of one path have the same contents and row ids. Some writers reuse paths. And if

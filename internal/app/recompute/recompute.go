@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/verify"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
 )
 
 // A batch is committed when it reaches one of these limits. They are generous, because each commit can fail a job of
@@ -48,12 +47,6 @@ func Table(
 ) (Result, error) {
 	r := &repair{Options: o, table: t, log: log, read: s, ids: rowIDs{snapshot: s}}
 	r.result = Result{Version: -1, Refused: map[string]error{}}
-	if o.DryRun {
-		var err error
-		if r.removers, err = removalOps.Removers(s, ctx); err != nil {
-			return r.result, err
-		}
-	}
 	report, err := verify.Restate(ctx, s, o.Options, func(add *action.Add, stats string) error {
 		return r.visit(ctx, add, stats)
 	})
@@ -77,8 +70,6 @@ type repair struct {
 	log   *deltalog.Log
 	read  *deltalog.Snapshot // whose files are read
 	ids   rowIDs
-	// removers has the stray removes of read in a dry run. Otherwise, each commit looks up those of its own version.
-	removers map[string]int64
 
 	batch  batch
 	result Result
@@ -88,14 +79,14 @@ type repair struct {
 func (r *repair) visit(ctx context.Context, add *action.Add, stats string) error {
 	if stats != "" {
 		refusal, err := r.ids.check(ctx, add, stats)
-		remover, isDoubted := r.removers[action.CanonicalPath(add.Path)]
+		if refusal == nil && r.DryRun { // otherwise each commit asks its own version
+			refusal = strayRefusal(r.read, add)
+		}
 		switch {
 		case err != nil:
 			return err
 		case refusal != nil:
 			r.result.Refused[add.Path] = refusal
-		case isDoubted:
-			r.result.Refused[add.Path] = &ledger.StrayRemoveError{Version: remover}
 		case !r.DryRun:
 			r.batch.add(add, stats)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -205,7 +206,7 @@ func TestNoRouteReusesAFileBeforeTheCheckpointOfAStrayRemove(t *testing.T) {
 					for _, table := range []*deltaskip.Table{warm, f.open()} {
 						f.check(table.Refresh(t.Context()))
 						err := run(f, table)
-						if !errors.Is(err, ledger.ErrStrayRemove) || !errors.Is(err, logstore.ErrNotWritten) {
+						if !errors.Is(err, strays.ErrDoubted) || !errors.Is(err, logstore.ErrNotWritten) {
 							t.Errorf("before the checkpoint: %v", err)
 						}
 					}
@@ -239,7 +240,7 @@ func TestNoRouteMissesAStrayRemove(t *testing.T) {
 			t.Run(route+"/"+name, func(t *testing.T) {
 				f := newStrayed(t)
 				arrange(f)
-				if err := run(f, f.open()); !errors.Is(err, ledger.ErrStrayRemove) {
+				if err := run(f, f.open()); !errors.Is(err, strays.ErrDoubted) {
 					t.Error(err)
 				}
 			})
@@ -268,7 +269,7 @@ func TestAnEngineDoubtsAFileThatWasNotSelected(t *testing.T) {
 			txn := &conflict.Transaction{ReadFiles: []conflict.ReadFile{}}
 			fill(txn, f.file)
 			f.check(txn.ReadFrom(f.snapshot()))
-			if _, err := conflict.Check(t.Context(), txn); !errors.Is(err, ledger.ErrStrayRemove) {
+			if _, err := conflict.Check(t.Context(), txn); !errors.Is(err, strays.ErrDoubted) {
 				t.Error(err)
 			}
 		})
@@ -285,7 +286,7 @@ func TestAnEngineTrustsTheCheckpointThatKeepsAFile(t *testing.T) {
 		defer s.Close()
 		return errorOf(conflict.Check(t.Context(), f.taggingIn(s, true)))
 	}
-	if err := check(); !errors.Is(err, ledger.ErrStrayRemove) {
+	if err := check(); !errors.Is(err, strays.ErrDoubted) {
 		t.Errorf("before the checkpoint: %v", err)
 	}
 	f.checkpoint(true)
@@ -305,7 +306,7 @@ func TestACommitterDoubtsARemoveThatItHasFollowed(t *testing.T) {
 		ReadVersion: head.Version, Protocol: head.Protocol, Metadata: head.Metadata,
 		Actions: []action.Action{f.file}, ReadFiles: []conflict.ReadFile{},
 	}
-	if _, err := c.Commit(t.Context(), txn); !errors.Is(err, ledger.ErrStrayRemove) {
+	if _, err := c.Commit(t.Context(), txn); !errors.Is(err, strays.ErrDoubted) {
 		t.Error(err)
 	}
 }
@@ -353,7 +354,7 @@ func TestStrayRemoveOfAWinnerDoublesNoRow(t *testing.T) {
 					f := newStrayed(t)
 					table := f.open()
 					f.move(form, dataChange)
-					if err := routes[route](f, table); err != nil && !errors.Is(err, ledger.ErrStrayRemove) {
+					if err := routes[route](f, table); err != nil && !errors.Is(err, strays.ErrDoubted) {
 						t.Error(err)
 					}
 					f.checkpoint(false)
@@ -411,7 +412,7 @@ func TestDoubtEndsIfTheFileStays(t *testing.T) {
 				end(f)
 				if route != "upsert" { // it would find its key twice
 					f.check(run(f, table))
-				} else if err := run(f, table); errors.Is(err, ledger.ErrStrayRemove) {
+				} else if err := run(f, table); errors.Is(err, strays.ErrDoubted) {
 					t.Error(err)
 				}
 			})
@@ -480,7 +481,7 @@ func TestNoDoubtIfTheWriterKeepsTheFile(t *testing.T) {
 					}
 					f.check(table.Refresh(t.Context()))
 					err := routes[route](f, table)
-					if keeps && err != nil || !keeps && !errors.Is(err, ledger.ErrStrayRemove) {
+					if keeps && err != nil || !keeps && !errors.Is(err, strays.ErrDoubted) {
 						t.Errorf("with a warm table %t: %v", isWarm, err)
 					}
 				}
@@ -532,7 +533,7 @@ func TestAnEngineTrustsAFileThatWasAddedAgain(t *testing.T) {
 	}
 	f.check(check())
 	f.move(strayForms["no vector"], false)
-	if err := check(); !errors.Is(err, ledger.ErrStrayRemove) {
+	if err := check(); !errors.Is(err, strays.ErrDoubted) {
 		t.Errorf("after the remove: %v", err)
 	}
 	f.write(strayVersion+1, f.file)
@@ -552,7 +553,7 @@ func TestCompactionLeavesOutADoubtedFile(t *testing.T) {
 			result, err := table.Compact(t.Context(), deltaskip.CompactOptions{
 				TargetBytes: filesInAGroup*f.file.Size + f.file.Size/2,
 			})
-			if !errors.Is(err, ledger.ErrStrayRemove) || result.FilesRemoved < 6 {
+			if !errors.Is(err, strays.ErrDoubted) || result.FilesRemoved < 6 {
 				t.Errorf("%+v, %v", result, err)
 			}
 			f.checkpoint(false)
@@ -573,7 +574,7 @@ func TestCallsBesideADoubtedOneSucceed(t *testing.T) {
 	for _, id := range []int64{15, 21, 22, 23, 24, 25, 26} {
 		calls.Go(func() {
 			_, err := deltaskip.UpsertRows(t.Context(), table, []row{{ID: id}}, "id")
-			if id == 15 && !errors.Is(err, ledger.ErrStrayRemove) || id != 15 && err != nil {
+			if id == 15 && !errors.Is(err, strays.ErrDoubted) || id != 15 && err != nil {
 				t.Errorf("id %d: %v", id, err)
 			}
 		})
@@ -637,7 +638,7 @@ func TestDoubtBehindAChecksumFile(t *testing.T) {
 			head := s.Head()
 			head.Size = &size
 			f.check(f.log().WriteChecksum(t.Context(), head))
-			if err := run(f, f.open()); !errors.Is(err, ledger.ErrStrayRemove) {
+			if err := run(f, f.open()); !errors.Is(err, strays.ErrDoubted) {
 				t.Error(err)
 			}
 			f.checkpoint(false)

@@ -81,6 +81,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	MeasureAdds   func(*Checkpoint, context.Context, Seen, func(*storedadds.Measure)) error
+	HasVectors    func(*Checkpoint) bool
 	Track         func(*Checkpoint, *Scan, storedadds.Fields) func(context.Context, func(path, vector []byte)) error
 }
 
@@ -95,17 +96,22 @@ type Snapshots[Snapshot, Head, Mismatch any] struct {
 }
 
 // Removals has functions of package deltalog, by which no commit reuses a file that a remove has missed: see package
-// ledger.
-type Removals[Log, Snapshot, Commit any] struct {
-	CheckKept   func(s *Snapshot, ctx context.Context, now time.Time) error
-	ReportFiles func(*Log, *Commit)
-	Removers    func(*Snapshot, context.Context) (versionsByPath map[string]int64, err error)
+// strays.
+type Removals[Log, Snapshot, Commit, View any] struct {
+	CheckKept func(s *Snapshot, ctx context.Context, now time.Time) error
+	Complete  func(*Log, context.Context, View) (_ View, needsLookup bool, _ error)
+	LogOf     func(*Snapshot) *Log
+	LookUp    func(s *Snapshot, ctx context.Context, wanted map[uint64]bool) (removers map[uint64]int64, err error)
+	Remover   func(s *Snapshot, path, vector []byte) (version int64, found bool)
+	Report    func(*Log, *Commit)
+	View      func(*Snapshot) View
 }
 
 // Differences has a function of package deltalog, by which a restore compares two versions.
 type Differences[Snapshot any] struct {
 	Diff func(
 		ctx context.Context, then, now *Snapshot, onlyThen, onlyNow func(*action.Add),
+		eachThen func(path, vector []byte),
 	) (thenTotals, nowTotals storedadds.Totals, err error)
 }
 
@@ -153,12 +159,14 @@ type Commits[Commit any] struct {
 }
 
 // Transactions has functions of package conflict, by which an open table compares the views of two transactions, and
-// tells one which of its paths and adds come from the log.
+// tells one which of its paths and adds come from the log. A dry run asks one about stray removes.
 type Transactions[Transaction, Basis any] struct {
-	Basis        func(*Transaction) Basis
-	ConfirmPaths func(t *Transaction, paths ...string)
-	Expect       func(t *Transaction, confirmation int64) // see ExpectCommit in package tablestate
-	YieldFiles   func(*Transaction)
+	Basis         func(*Transaction) Basis
+	CheckReuse    func(*Transaction, context.Context, []*action.Add) error
+	MayHaveStrays func(*Transaction) bool
+	ConfirmPaths  func(t *Transaction, paths ...string)
+	Expect        func(t *Transaction, confirmation int64) // see ExpectCommit in package tablestate
+	YieldFiles    func(*Transaction)
 }
 
 // Indexes has a function of package conflict, by which a compaction follows the files of an index.

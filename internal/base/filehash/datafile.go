@@ -14,7 +14,8 @@ func DataFile(path []byte) uint64 {
 
 // DataFileBy is [DataFile] for a caller that has the file's key. Most files need no second hash then.
 func DataFileBy(key Key, path, deletionVector []byte) uint64 {
-	if len(deletionVector) == 0 && bytes.IndexByte(path, '%') < 0 && bytes.IndexByte(path, ':') < 0 {
+	isRelative := !bytes.HasPrefix(path, []byte("/")) && bytes.IndexByte(path, ':') < 0
+	if len(deletionVector) == 0 && isRelative && bytes.IndexByte(path, '%') < 0 {
 		return key.Lo
 	}
 	return DataFile(path)

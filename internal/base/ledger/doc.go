@@ -3,7 +3,7 @@
 // A view is what a process derives from the log and then moves on by commits: a head, a snapshot, an index of files, or
 // a transaction. Two things change the log behind a view. Delta on Spark overwrites a commit on S3 or in a directory,
 // and a checkpoint of delta-rs before 1.0 spells the paths of existing files differently. A checkpoint may also drop a
-// file that a remove has missed: see removals.go.
+// file that a remove has missed: see package strays.
 //
 //	listings and commits that a Log reads ──► Ledger ──► Basis ──► view
 //	                                            ▲                    │

@@ -37,10 +37,6 @@ type Ledger struct {
 
 	// When a commit of another writer was last seen, when one of an old delta-rs, and when the hint was last read.
 	otherAt, respellerAt, hintedAt time.Time
-
-	removals    map[uint64]removal // that may be stray, by data file
-	hasRemovals atomic.Bool        // may be read without mu
-	pruned      time.Time          // when old removals were last dropped
 }
 
 // New returns an empty ledger. It watches commits only if other writers may overwrite them.
@@ -48,7 +44,6 @@ func New(overwritable bool) *Ledger {
 	l := &Ledger{
 		suspectUpTo: -1, newest: NoCheckpoint, foreign: NoCheckpoint, writing: -1,
 		searching: semaphore.NewWeighted(1), cleared: noCheckpoints, respelledUpTo: -1,
-		removals: map[uint64]removal{},
 	}
 	if overwritable {
 		l.commits = map[int64]commit{}

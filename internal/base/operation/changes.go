@@ -27,15 +27,10 @@ func ReplacesRows(info *action.CommitInfo, p *action.Protocol, m *action.Metadat
 
 // ReplacesRows is like the function [ReplacesRows].
 func (s Summary) ReplacesRows(p *action.Protocol, m *action.Metadata) bool {
-	counted := false
-	for _, name := range copiedRowsMetrics {
-		if n, ok := s.metrics[name]; ok {
-			if n != "0" {
-				return false
-			}
-			counted = true
-		}
+	if s.CopiesRows() {
+		return false
 	}
+	counted := slices.ContainsFunc(copiedRowsMetrics, func(name string) bool { return s.metrics[name] == "0" })
 	name := s.name
 	parameters := s.parsedParameters()
 	hasPredicate := parameters["predicate"] != "" && parameters["predicate"] != "[]"
@@ -64,6 +59,14 @@ func (s Summary) ReplacesRows(p *action.Protocol, m *action.Metadata) bool {
 // Overwrites reports whether a commit's operation discards the rows of the files that it removes.
 func (s Summary) Overwrites() bool {
 	return strings.EqualFold(s.parsedParameters()["mode"], "Overwrite") || strings.Contains(s.name, "REPLACE TABLE")
+}
+
+// CopiesRows reports whether a commit counts unchanged rows that it has written again.
+func (s Summary) CopiesRows() bool {
+	return slices.ContainsFunc(copiedRowsMetrics, func(name string) bool {
+		n, counted := s.metrics[name]
+		return counted && n != "0"
+	})
 }
 
 // MergedNothing reports whether a commit is a MERGE that changed no row. Spark may rewrite files in such a commit, and

@@ -81,7 +81,7 @@ func (g *generation) applyOne(c *deltalog.Commit) {
 	if c.Version != v.head.Version+1 {
 		return
 	}
-	removalOps.ReportFiles(g.log, c)
+	removalOps.Report(g.log, c)
 	g.movedAt = time.Now()
 	if len(v.overflow) > 0 || !g.makeRoom(weightOf(c)) {
 		g.recent.skip(c)

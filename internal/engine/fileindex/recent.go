@@ -3,6 +3,7 @@ package fileindex
 import (
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 )
 
@@ -33,7 +35,10 @@ type recent struct {
 
 	mu        sync.RWMutex // protects the fields below, and is held to replace the view
 	histories map[key]fileHistory
-	removals  []int64 // the versions of the last keptRemovals removals of files in segments
+	// missed has the last version in which an unknown writer has removed a data file with a deletion vector or an
+	// escape. The histories don't show whether such a remove has missed another spelling or vector.
+	missed   map[uint64]int64
+	removals []int64 // the versions of the last keptRemovals removals of files in segments
 }
 
 // A view is an immutable state of the recent commits.
@@ -103,6 +108,7 @@ type fileHistory struct {
 
 func newRecent(log *deltalog.Log, parts *deltalog.Parts, stats colstats.Options) *recent {
 	r := &recent{log: log, stats: stats, hasCheckpoint: parts.Checkpoint != nil, histories: map[key]fileHistory{}}
+	r.missed = map[uint64]int64{}
 	r.base = checkpointVersion(parts)
 	v := &view{oldest: r.base, removedSince: r.base}
 	v.head = deltalog.Head{Version: v.oldest, Metadata: parts.Metadata}
@@ -134,6 +140,7 @@ func (r *recent) apply(c *deltalog.Commit) {
 		v.appliedLineBytes += f.lineBytes()
 	}
 	r.remove(&v, c.Removes[removed:])
+	r.noteMissed(&v, c)
 	r.addSegment(&v, added)
 	v.forgetRemoves(len(r.histories))
 	r.view.Store(&v)
@@ -172,6 +179,23 @@ func (r *recent) remove(v *view, removes []*action.Remove) {
 		k := keyOfRemove(remove)
 		r.record(v, k, nil)
 		v.removes = append(v.removes, removal{file: k.Lo, version: v.head.Version}) // older views end before it
+	}
+}
+
+// noteMissed records the removes of a commit for [recent.mayBeDropped].
+func (r *recent) noteMissed(v *view, c *deltalog.Commit) {
+	if len(c.Removes) == 0 || strays.IsExact(c.Info) {
+		return
+	}
+	for _, remove := range c.Removes {
+		file := strays.FileOf([]byte(remove.Path), []byte(remove.DeletionVector.UniqueID()))
+		if file.IsBare() {
+			continue
+		}
+		if _, known := r.missed[file.Data]; !known {
+			v.bytes += bytesPerEntry
+		}
+		r.missed[file.Data] = c.Version
 	}
 }
 
@@ -274,14 +298,17 @@ func (r *recent) replaces(k key, version int64) bool {
 	return ok && h.first <= version
 }
 
-// removedWithoutVector reports whether a commit after a file's add has removed its path, but without naming its
-// deletion vector. By the protocol, the file stays. But Trino's OPTIMIZE means to remove it, and leaves it out of the
-// checkpoint that it writes next.
-func (r *recent) removedWithoutVector(add *action.Add, added int64) bool {
-	if add.DeletionVector == nil {
-		return false
-	}
+// mayBeDropped reports whether a commit after a file's add has removed its data file, but with another deletion vector
+// or another spelling. By the protocol, the file stays. But the next checkpoint may lack it: see package strays.
+func (r *recent) mayBeDropped(add *action.Add, added int64) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.histories[filehash.KeyOf([]byte(add.Path), nil)].stray > added
+	if add.DeletionVector == nil && len(r.missed) == 0 && !strings.Contains(add.Path, "%") { // nearly all files
+		return false
+	}
+	path := []byte(add.Path)
+	wasRemovedBare := func(path []byte) bool { return r.histories[filehash.KeyOf(path, nil)].stray > added }
+	return r.missed[filehash.DataFile(path)] > added ||
+		add.DeletionVector != nil && wasRemovedBare(path) ||
+		strings.Contains(add.Path, "%") && wasRemovedBare(action.AppendCanonicalPath(nil, path))
 }

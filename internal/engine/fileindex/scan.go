@@ -30,7 +30,7 @@ type survivor struct {
 	line     []byte // while add is nil
 	key      key
 	added    int64 // the version; 0 for a file of the checkpoint
-	doubtful bool  // see [recent.removedWithoutVector]
+	doubtful bool  // see [recent.mayBeDropped]
 }
 
 // batches are files in log order, with the facts that a program needs.

@@ -36,7 +36,7 @@ func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
 		if err := f.parse(); err != nil {
 			return err
 		}
-		f.doubtful = f.doubtful || r.removedWithoutVector(f.add, f.added)
+		f.doubtful = f.doubtful || r.mayBeDropped(f.add, f.added)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (s *survivor) parse() error {
 // An answer is the result of a selection.
 type answer struct {
 	matches  []Match
-	doubtful bool // a newer checkpoint may lack one of the files: see [recent.removedWithoutVector]
+	doubtful bool // a newer checkpoint may lack one of the files: see [recent.mayBeDropped]
 	scanned  bool // it took a pass over the checkpoint or the overflow
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/backlog"
 	"github.com/deltaskip/deltaskip/internal/engine/hazards"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
@@ -22,6 +23,7 @@ import (
 type State struct {
 	Ledger  *ledger.Ledger // what the log has shown lately, to notice when it contradicts that
 	End     logtail.Memory // where the log has ended lately
+	Strays  *strays.Recent // the removes since the checkpoint that may have missed their files
 	Hazards hazards.Record // the VACUUMs, pauses and commits by Spark in the log
 	Backlog backlog.Meter  // how far checkpoints are behind the commits
 	Label   labels.Table   // the table's name, for alerts
@@ -74,5 +76,5 @@ func (s *State) CountAdded(actions []action.Action) {
 
 // New returns the state of the table in a store, before anything has been read.
 func New(store logstore.Store) *State {
-	return &State{Ledger: ledger.New(logstore.SparkOverwrites(store))}
+	return &State{Ledger: ledger.New(logstore.SparkOverwrites(store)), Strays: strays.NewRecent()}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
 	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -231,7 +231,7 @@ func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) 
 var ofOneCall = []error{
 	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
 	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
-	deletionvector.ErrCorrupt, ledger.ErrStrayRemove,
+	deletionvector.ErrCorrupt, strays.ErrDoubted,
 }
 
 // mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't

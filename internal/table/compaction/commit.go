@@ -12,9 +12,9 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
@@ -41,7 +41,7 @@ func (c *compactor) commitAt(ctx context.Context, at *conflict.Transaction, grou
 		if err == nil {
 			c.count(committed, c.written(committed.Written, groups))
 		}
-		if doubt, ok := errors.AsType[*ledger.StrayRemoveError](err); ok {
+		if doubt, ok := errors.AsType[*strays.Error](err); ok {
 			left := c.excludeDoubted(groups, doubt.Paths, err)
 			if len(left) == 0 {
 				return nil

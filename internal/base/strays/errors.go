@@ -1,0 +1,27 @@
+package strays
+
+import (
+	"fmt"
+
+	"github.com/deltaskip/deltaskip/internal/base/sentinel"
+	"github.com/deltaskip/deltaskip/logstore"
+)
+
+// ErrDoubted matches each [Error].
+var ErrDoubted = sentinel.New("try again after the next checkpoint", logstore.ErrNotWritten)
+
+// An Error says why a file can't be changed.
+type Error struct {
+	Version int64    // of the stray remove
+	Paths   []string // all doubted files of a refused transaction, so that its caller can leave them out; may be nil
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("version %d removes the file with another deletion vector or spelling, as Trino's OPTIMIZE, "+
+		"DELETE and CREATE OR REPLACE do, so only a checkpoint shows whether the table still has it: %v. If that "+
+		"version's writer writes none, run `deltaskip checkpoint TABLE`, which keeps the file. Then look for doubled "+
+		"rows if that version is an OPTIMIZE. Otherwise the rows that it meant to delete are still there, so repeat "+
+		"the delete", e.Version, ErrDoubted)
+}
+
+func (e *Error) Unwrap() error { return ErrDoubted }
