@@ -272,7 +272,7 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 	}
 	c.hasBacklog = slices.ContainsFunc(groups, c.part.hasBacklog)
 	if c.o.DryRun {
-		return nil
+		return c.findDoubted(ctx, groups)
 	}
 	if c.leased && !c.lightOnly && slices.ContainsFunc(groups, func(g *group) bool { return c.isHeavy(g.Bytes) }) {
 		defer c.beginHeavyWork(ctx, groups)()

@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 )
 
@@ -185,6 +187,35 @@ func (c *compactor) excludeDoubted(groups []*group, paths []string, err error) (
 		}
 	}
 	return left
+}
+
+// findDoubted makes a dry run exclude the files that the commit would.
+func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
+	if c.automatic || !transactionOps.MayHaveStrays(c.txn) { // a poll only decides whether to try
+		return nil
+	}
+	for len(groups) > 0 {
+		n := c.inOneCommit(groups)
+		loaded, err := c.loadSources(ctx, groups[:n], true)
+		if err != nil {
+			return err
+		}
+		var sources []*action.Add
+		for _, g := range loaded {
+			sources = append(sources, g.sources...)
+		}
+		err = transactionOps.CheckReuse(c.txn, ctx, sources)
+		if doubt, ok := errors.AsType[*strays.Error](err); ok {
+			c.excludeDoubted(loaded, doubt.Paths, err)
+		} else if err != nil {
+			return err
+		}
+		for _, g := range loaded {
+			g.sources = nil
+		}
+		groups = groups[n:]
+	}
+	return nil
 }
 
 func (c *compactor) excludeRefused(g *group, err error) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -91,6 +93,11 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 	defer t.Close()
 	o.DryRun = true
 	plan, err := t.Compact(cmd.Context(), o)
+	var leftOut error // the real run merges the other files, and then fails with it
+	if errors.Is(err, strays.ErrDoubted) {
+		leftOut = fmt.Errorf("%s: %w", name, err)
+		err = nil
+	}
 	if err == nil && len(plan.Groups) > 0 {
 		err = t.CheckCommit(cmd.Context())
 	}
@@ -110,7 +117,13 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 		out.Groups = append(out.Groups, compactGroupJSON{named, g.Files, g.Bytes, g.DeletedRows})
 	}
 	if w.DryRun || len(plan.Groups) == 0 {
-		return a.printCompact(&out, columns)
+		if leftOut == nil {
+			return a.printCompact(&out, columns)
+		}
+		if len(plan.Groups) > 0 {
+			a.Notes(func(w *bufio.Writer) { out.printPlan(w, columns) })
+		}
+		return leftOut
 	}
 	if !w.Yes {
 		a.Notes(func(w *bufio.Writer) { out.printPlan(w, columns) })

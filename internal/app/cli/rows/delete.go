@@ -29,6 +29,8 @@ type deleteJSON struct {
 	Attempts       int   `json:"attempts"`       // more than 1 if other writers changed the same rows
 	base.UndoJSON
 	base.UpkeepJSON
+
+	doubts doubts // of a dry run
 }
 
 // deleteFlags are the flags of deltaskip delete.
@@ -100,7 +102,9 @@ func (a *app) delete(ctx context.Context, name string, f deleteFlags) error {
 	case f.Yes:
 		out, err = a.runDelete(ctx, t, work, f.userMetadata)
 	case f.DryRun:
-		out, err = a.tryDelete(ctx, t, work)
+		if out, err = a.tryDelete(ctx, t, work); err == nil {
+			err = out.refusalOfDelete()
+		}
 	default:
 		out, err = a.askAndDelete(ctx, t, where, work, f.userMetadata)
 	}
@@ -169,6 +173,9 @@ func (a *app) askAndDelete(
 	for {
 		plan := deletePlan{}
 		planned, err := a.planDelete(ctx, t, work, plan.add)
+		if err == nil {
+			err = planned.refusalOfDelete()
+		}
 		if err != nil {
 			return nil, err
 		}

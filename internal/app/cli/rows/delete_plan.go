@@ -22,7 +22,8 @@ type plannedFile struct {
 }
 
 // planDelete finds the rows that work would delete, and visits each file that has some. It runs the work itself, with
-// every row spared, and validates the commit. So it fails where the real run would, except for errors of writing.
+// every row spared, and validates the commit. So it fails where the real run would, except for errors of writing. Stray
+// removes refuse each operation for other files, so the caller asks the result about them.
 func (a *app) planDelete(
 	ctx context.Context, t *base.Writable, work change.Work,
 	visit func(context.Context, *change.View, plannedFile) error,
@@ -50,19 +51,21 @@ func (a *app) planDelete(
 			out = &deleteJSON{DryRun: true, Version: v.Txn.ReadVersion}
 		}
 		var changed []change.TriedFile
+		var planned []plannedFile
 		for _, f := range part {
-			planned := found[f.Key()]
-			if planned.rows <= 0 {
+			file := found[f.Key()]
+			if file.rows <= 0 {
 				continue
 			}
-			if err := visit(ctx, v, planned); err != nil {
+			if err := visit(ctx, v, file); err != nil {
 				return nil, err
 			}
-			out.count(v, planned)
-			isMarked := !planned.removed && !planned.rewritten(v)
-			changed = append(changed, change.TriedFile{File: f, LiveRows: planned.live, IsMarked: isMarked})
+			out.count(v, file)
+			isMarked := !file.removed && !file.rewritten(v)
+			changed = append(changed, change.TriedFile{File: f, LiveRows: file.live, IsMarked: isMarked})
+			planned = append(planned, file)
 		}
-		return changed, nil
+		return changed, out.doubts.note(ctx, v, planned)
 	}
 	if _, err := a.change(ctx, t, change.DryRun(work, sumUp), ""); err != nil {
 		return nil, err

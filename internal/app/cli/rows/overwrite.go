@@ -193,6 +193,9 @@ func (f *overwriteFlags) try(ctx context.Context, l *load, where string) error {
 		return nil
 	}
 	planned, err := l.tryDelete(ctx, l.table, change.OwnDeletion(conflict.Read{SQL: where}))
+	if err == nil {
+		err = planned.refusalOfOverwrite()
+	}
 	if err != nil {
 		return l.table.Explain(err)
 	}

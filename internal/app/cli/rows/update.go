@@ -268,10 +268,10 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 		}
 		planned.RowsReplaced += old.NumRows()
 	}
-	if u.DryRun && planned.RowsReplaced > 0 { // an update removes the old rows, so it gets the refusals of a delete
-		_, err = u.tryDelete(ctx, u.table, change.OwnDeletion(conflict.Read{SQL: u.where}))
+	if !u.DryRun || planned.RowsReplaced == 0 {
+		return planned, nil
 	}
-	return planned, err
+	return planned, u.refusalOfUpdate(ctx, u.table, conflict.Read{SQL: u.where})
 }
 
 func (u *updating) check(rules *datafile.Table, old arrow.RecordBatch) error {

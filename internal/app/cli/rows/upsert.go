@@ -221,6 +221,9 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		defer trial.Close()
 		done, err := trial.UpsertWith(ctx, f.o, batch)
 		l.out.countUpsert(done)
+		if err == nil && done.RowsDeleted > 0 {
+			return l.refusalOfUpsert(ctx, l.table, batch, f.o.Keys)
+		}
 		return f.explain(l, err)
 	})
 }
