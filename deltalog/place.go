@@ -3,6 +3,7 @@ package deltalog
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -26,7 +27,7 @@ import (
 //   - The clean-up deletes in any order, as that of delta-rs does, or leaves a checkpoint behind.
 //   - The base is late itself: version 0, or a checkpoint that a frozen writer delivers with its next commit.
 //
-// So the next checkpoint must not contradict the commit either (place_trace.go).
+// So the next usable checkpoint must not contradict the commit either (place_trace.go).
 //
 // The times of files prove nothing. A copy gives files new times, clocks can be wrong, and a folder or HDFS dates a
 // file before it gets its name. So a time never overrules a checkpoint that shows the commit's changes.
@@ -183,6 +184,19 @@ func (ls *listing) isNewerThanCheckpoint(version int64) bool {
 	return slices.ContainsFunc(ls.checkpoints, func(c checkpointSet) bool {
 		return c.version >= version && !c.time.IsZero() && c.time.Before(written)
 	})
+}
+
+// hasLateCheckpoint reports whether a version has a checkpoint whose file is newer than that of a later checkpoint.
+func (ls *listing) hasLateCheckpoint(version int64) bool {
+	var oldest time.Time // of the later checkpoints
+	for _, c := range checkpointsBetween(ls.checkpoints, version, math.MaxInt64) {
+		if c.version > version {
+			oldest = earlier(oldest, c.time)
+		} else if !oldest.IsZero() && c.time.After(oldest) {
+			return true
+		}
+	}
+	return false
 }
 
 // earlier returns the earlier of two times. It ignores one that is unknown.

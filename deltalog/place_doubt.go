@@ -59,7 +59,11 @@ func (l *Log) inDoubt(ctx context.Context, ls *listing, version int64) (map[int6
 	if err != nil {
 		return nil, err
 	}
+	if ls.end.SparesAfter(version) && ls.leadsBack(next, version-1) { // only a clock is wrong
+		return nil, nil
+	}
 	doubted := map[int64]bool{}
+	var unproven []int64 // suspects that the checkpoint neither shows nor lacks
 	for _, c := range between(ls.commits, next, ls.checkpoints[0].version) {
 		beginsChain := c.Version == next && !ls.isChained(version)
 		switch {
@@ -67,32 +71,37 @@ func (l *Log) inDoubt(ctx context.Context, ls *listing, version int64) (map[int6
 		case !ls.isChained(c.Version):
 			doubted[c.Version] = true
 		case beginsChain || late[c.Version]:
-			inForce, shown, err := l.examine(ctx, ls, c.Version, late[c.Version])
-			if err != nil {
+			found, err := l.trace(ctx, ls, c.Version, late[c.Version])
+			switch {
+			case err != nil:
 				return nil, err
-			}
-			doubted[c.Version] = !inForce
-			if inForce && shown && late[c.Version] { // the times mislead, as in a copy, where most commits look late
+			case ls.place(c.Version, found, false) != InForce:
+				doubted[c.Version] = true
+			case !found.shown:
+				unproven = append(unproven, c.Version)
+			case late[c.Version]: // the times mislead, as in a copy, where most commits look late
 				clear(late)
 			}
 		}
 	}
+	for _, suspect := range unproven {
+		if !late[suspect] {
+			continue
+		}
+		// A wrong clock must not stop writers. So the time only counts next to the oldest base, where a checkpoint that
+		// has stayed or has come late would chain a late commit.
+		if ls, err = l.listToBase(ctx, ls, suspect, suspect-2); err != nil {
+			return nil, err
+		}
+		doubted[suspect] = !ls.leadsBack(suspect, suspect-2) && !ls.looksUntouched(suspect-1)
+	}
 	return doubted, nil
 }
 
-// examine reports whether a suspect is in force, and whether the next checkpoint shows that.
-func (l *Log) examine(ctx context.Context, ls *listing, version int64, looksLate bool) (inForce, shown bool, _ error) {
-	found, err := l.trace(ctx, ls, version, looksLate)
-	if err == nil && looksLate && !found.shown {
-		// A wrong clock must not stop writers. So the time only counts next to the oldest base, where a checkpoint that
-		// has stayed or has come late would chain a late commit.
-		ls, err = l.listToBase(ctx, ls, version, version-2)
-		looksLate = err != nil || !ls.leadsBack(version, version-2)
-	}
-	if err != nil {
-		return false, false, err
-	}
-	return ls.place(version, found, looksLate) == InForce, found.shown, nil
+// looksUntouched reports whether a version has its commit and a checkpoint, and neither looks late.
+func (ls *listing) looksUntouched(version int64) bool {
+	hasBoth := ls.hasCommit(version) && len(checkpointsBetween(ls.checkpoints, version, version)) > 0
+	return hasBoth && !ls.late(version)[version] && !ls.hasLateCheckpoint(version)
 }
 
 // checkStillListed returns an error that matches [logstore.ErrNotFound] if a clean-up may have deleted a listed commit,
