@@ -133,8 +133,9 @@ func (c *backgroundCommit) start(commit func() error) {
 	c.filling = 0
 	c.done = make(chan struct{})
 	go func() {
-		c.pool.commits <- struct{}{}
-		endTurn := func() { <-c.pool.commits }
+		turns := c.pool.commits // a stopped timer may keep endTurn alive, and c would keep the table's store
+		turns <- struct{}{}
+		endTurn := func() { <-turns }
 		overdue := time.AfterFunc(longestTurn, endTurn)
 		c.err = commit()
 		if overdue.Stop() {

@@ -2,9 +2,11 @@ package kafka
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -132,6 +134,27 @@ func TestBatchGoesOnFillingAfterALargeCommit(t *testing.T) {
 		err := b.shareMemory(t.Context())
 		if err != nil || b.lastCommit.running() || b.batch.isEmpty() || time.Until(b.due) != 2*time.Second {
 			t.Errorf("%v: the batch has %d bytes, and is due in %s", err, b.batch.bytes, time.Until(b.due))
+		}
+	})
+}
+
+// The runtime keeps a stopped timer if many others are running.
+func TestAFinishedCommitDoesNotKeepItsAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 100 {
+			defer time.AfterFunc(longestTurn/2, func() {}).Stop()
+		}
+		a := &attempt{}
+		a.lastCommit.pool = newBatchPool(1, conflict.NewSharedLimit(0, 0))
+		a.lastCommit.start(func() error { return nil })
+		if err := a.lastCommit.wait(); err != nil {
+			t.Fatal(err)
+		}
+		ended := weak.Make(a)
+		synctest.Wait()
+		runtime.GC()
+		if ended.Value() != nil {
+			t.Error("the attempt is still alive, and so is the store of its table")
 		}
 	})
 }
