@@ -173,7 +173,8 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Ad
 	if err != nil {
 		return nil, err
 	}
-	if r.result.FilesRestored+r.result.FilesRemoved > 0 || r.result.DefinitionChanged { // otherwise nothing is committed
+	needsCommit := r.result.FilesRestored+r.result.FilesRemoved > 0 || r.result.DefinitionChanged
+	if needsCommit {
 		size.Add(definitions...)
 		size.Add(r.describe())
 	}
