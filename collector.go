@@ -125,7 +125,7 @@ func (c *Collector) await(ctx context.Context, own *collected) (Committed, error
 	deadline, limited := ctx.Deadline()
 	if limited {
 		var cancel context.CancelFunc
-		own.ctx, cancel = context.WithDeadline(own.ctx, deadline.Add(lastCommit))
+		own.ctx, cancel = alarm.WithDeadline(own.ctx, deadline.Add(lastCommit))
 		defer cancel()
 	}
 	c.queue.Join(own) // the queue is never closed

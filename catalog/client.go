@@ -17,6 +17,7 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
@@ -203,7 +204,7 @@ func (c *Client) once(ctx context.Context, method, path, token string, body []by
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%w: %w", errNotSent, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout)
+	ctx, cancel := alarm.WithTimeout(ctx, c.o.Timeout)
 	defer cancel()
 	// After a timeout, the idle connections may all be dead.
 	if hedge.IsRetry(ctx) {

@@ -120,7 +120,7 @@ func (w *overwriteWatch) add(o *ownCommit) {
 	if w.compared.IsZero() {
 		w.compared = o.at
 		w.running.Go(func() {
-			ctx, cancel := context.WithTimeout(w.c.opened, closeTimeout)
+			ctx, cancel := alarm.WithTimeout(w.c.opened, closeTimeout)
 			defer cancel()
 			_ = w.search(ctx, o.version) // after an error, the next comparison searches again
 		})
@@ -162,7 +162,7 @@ func (w *overwriteWatch) schedule() {
 // tick compares in the background, until no commit is left to watch.
 func (w *overwriteWatch) tick() {
 	defer w.running.Done()
-	ctx, cancel := context.WithTimeout(w.closing, compareEvery)
+	ctx, cancel := alarm.WithTimeout(w.closing, compareEvery)
 	defer cancel()
 	_ = w.compare(ctx) // after an error, the next comparison includes the same commits
 	w.mu.Lock()
@@ -182,7 +182,7 @@ func (w *overwriteWatch) end() {
 	}
 	w.timer = nil
 	w.mu.Unlock()
-	ctx, cancel := context.WithTimeout(w.c.opened, closeTimeout)
+	ctx, cancel := alarm.WithTimeout(w.c.opened, closeTimeout)
 	defer cancel()
 	err := w.compare(ctx) // the search for commits by Spark may still be running
 	w.running.Wait()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
@@ -63,7 +64,7 @@ func (p *pacer) wait(ctx context.Context, step pacing.Step, follow func(context.
 		return err
 	}
 	if step.Limit > 0 {
-		limited, cancel := context.WithTimeout(ctx, step.Limit)
+		limited, cancel := alarm.WithTimeout(ctx, step.Limit)
 		defer cancel()
 		ctx = limited
 	}

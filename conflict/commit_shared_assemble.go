@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 )
 
 // Limits of a version that a collector writes. Its first offer may exceed the number of members.
@@ -38,7 +39,7 @@ type collection struct {
 func (k *collector) assemble(ctx context.Context, head *deltalog.Head) (*collection, error) {
 	v := &collection{}
 	defer v.version.release()
-	checking, cancel := context.WithTimeout(ctx, k.c.writer.Timeout(checkTime))
+	checking, cancel := alarm.WithTimeout(ctx, k.c.writer.Timeout(checkTime))
 	defer cancel()
 	room := int(min(maxSharedBytes, k.c.maxCommitBytes()))
 	for _, p := range k.pending {

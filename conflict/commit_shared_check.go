@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
@@ -114,11 +115,11 @@ func (k *collector) checkMembers(
 		}
 	}
 	limit := k.c.writer.Timeout(checkTime)
-	reading, cancel := context.WithTimeout(ctx, limit)
+	reading, cancel := alarm.WithTimeout(ctx, limit)
 	defer cancel()
 	k.c.checker.prefetch(reading, contenders, commits)
 	eachAtOnce(members, func(m *offeredMember) {
-		checking, cancel := context.WithTimeout(ctx, limit)
+		checking, cancel := alarm.WithTimeout(ctx, limit)
 		defer cancel()
 		m.err = m.check(checking, head, commits)
 	})

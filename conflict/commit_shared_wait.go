@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
@@ -78,7 +79,7 @@ func (w *offerWaiter) runStepInBudget(ctx context.Context, step pacing.Step) err
 	if limit == 0 {
 		return w.runStep(ctx, step)
 	}
-	limited, cancel := context.WithTimeout(ctx, limit)
+	limited, cancel := alarm.WithTimeout(ctx, limit)
 	defer cancel()
 	err := w.runStep(limited, step)
 	if limited.Err() != nil && ctx.Err() == nil {
@@ -116,7 +117,7 @@ func (w *offerWaiter) store(ctx context.Context) error {
 	var checking errgroup.Group
 	known := w.c.tail.newestState()
 	checking.Go(func() error { return w.c.checkNotReplaced(ctx, known) })
-	writing, cancel := context.WithTimeout(ctx, max(w.c.writer.Timeout(pacing.MaxPatience), minOfferTime))
+	writing, cancel := alarm.WithTimeout(ctx, max(w.c.writer.Timeout(pacing.MaxPatience), minOfferTime))
 	defer cancel()
 	if err := w.c.log.Guarded().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
 		w.c.suspendIfRefused(err)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/zeroed"
@@ -385,7 +386,7 @@ const deletesAtOnce = 16
 // never after an error that matches conflict.ErrOutcomeUnknown.
 func Delete(ctx context.Context, store logstore.Store, adds ...*action.Add) error {
 	store = hedge.Store(store)
-	ctx, cancel := context.WithTimeout(ctx, cleanup.Limit)
+	ctx, cancel := alarm.WithTimeout(ctx, cleanup.Limit)
 	defer cancel()
 	failed := make([]error, len(adds))
 	var deleting errgroup.Group

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/property"
@@ -330,7 +331,7 @@ func (g *garbage) delete(ctx context.Context, files []logstore.Entry, refused *r
 func (g *garbage) deleteBatch(
 	ctx context.Context, files []logstore.Entry, refused *refusals,
 ) ([]logstore.Entry, error) {
-	ctx, cancel := context.WithTimeout(ctx, notice.Valid)
+	ctx, cancel := alarm.WithTimeout(ctx, notice.Valid)
 	defer cancel()
 	posted, err := notice.Post(ctx, g.store, notice.Delete, namesOf(files))
 	if volume.IsFull(err) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -84,7 +85,7 @@ func (s *spool) keep() {
 
 // stored returns the entry and the end of the store's file. Another writer may have replaced it by now.
 func (s *spool) stored() (e logstore.Entry, tail []byte, ok bool) {
-	ctx, cancel := context.WithTimeout(s.ctx, compareTimeout)
+	ctx, cancel := alarm.WithTimeout(s.ctx, compareTimeout)
 	defer cancel()
 	f, tail, err := s.store.openDistant(ctx, s.name, comparedBytes)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 )
 
@@ -80,7 +81,7 @@ func (o *Owner) start(run, cancel func()) bool {
 // Run calls work with a context that outlasts ctx. work may still be running when Run returns, so it must not use what
 // the caller goes on to change. A panic of work is ignored.
 func Run(ctx context.Context, work func(context.Context)) {
-	working, cancel := context.WithTimeout(context.WithoutCancel(ctx), Limit)
+	working, cancel := alarm.WithTimeout(context.WithoutCancel(ctx), Limit)
 	done := make(chan struct{})
 	run := func() {
 		defer close(done)

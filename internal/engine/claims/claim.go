@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
@@ -172,7 +173,7 @@ func (c *Claim) Raise(ctx context.Context) error {
 
 // write writes the file of the claim. A copy that arrives after the withdrawal only delays others for one lease.
 func (c *Claim) write(ctx context.Context, renewal int) error {
-	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
+	ctx, cancel := alarm.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	sent := time.Now()
 	if err := c.line.store.Put(ctx, c.name, content(renewal)); err != nil {
@@ -205,7 +206,7 @@ func (c *Claim) renew(ctx context.Context, ended <-chan struct{}) {
 		}
 		due = time.Now().Add(gap)
 		// If a renewal is silent, the next one must still come before the lease of a pause ends.
-		limited, cancel := context.WithTimeout(ctx, 2*gap)
+		limited, cancel := alarm.WithTimeout(ctx, 2*gap)
 		_ = c.write(limited, renewal) // the next one may succeed
 		cancel()
 	}
@@ -235,7 +236,7 @@ func (c *Claim) leaveLine() {
 
 // withdraw deletes the file of the claim. If that fails, the lease runs out.
 func (c *Claim) withdraw(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), c.lease)
+	ctx, cancel := alarm.WithTimeout(hedge.Harmless(ctx), c.lease)
 	defer cancel()
 	err := c.line.store.Delete(ctx, c.name)
 	if c.line.Refused(cannotWithdraw, err) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -31,7 +32,7 @@ func (l *Line) stampName() string {
 
 // writeStamp reports whether it has written the stamp. Without one, the writer waits for whole leases.
 func (l *Line) writeStamp(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(hedge.Harmless(ctx), claimLease)
+	ctx, cancel := alarm.WithTimeout(hedge.Harmless(ctx), claimLease)
 	defer cancel()
 	return l.store.Put(ctx, l.stampName(), content(0)) == nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
@@ -214,7 +215,7 @@ func (b *bundle) prefetch(ctx context.Context, losers []*call) {
 	for _, s := range reads {
 		limited, cancel := ctx, func() {}
 		if s.Columns == nil { // a predicate may read much of the table
-			limited, cancel = context.WithTimeout(ctx, rerunTimeout)
+			limited, cancel = alarm.WithTimeout(ctx, rerunTimeout)
 		}
 		if needed := s.Without(b.writes.Removes); needed.Len() > 0 {
 			_, _ = b.snapshot.fetch(limited, needed, room)

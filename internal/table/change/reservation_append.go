@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
@@ -61,7 +62,7 @@ func (x *execution) holdBackAppends(ctx context.Context) (release func()) {
 	reads := footprintOfReads(x.view, x.lastReads)
 	reads.lostToAppend = true
 	r, appends := x.reservations.seize(reads)
-	waiting, cancel := context.WithTimeout(ctx, patience)
+	waiting, cancel := alarm.WithTimeout(ctx, patience)
 	defer cancel()
 	for _, ended := range appends {
 		_ = x.reservations.wait(waiting, ended, x.budget) // if the wait fails, the attempt may only lose again
