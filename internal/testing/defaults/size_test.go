@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -415,5 +416,85 @@ func TestJoinedCallsKeepTheLimitOfACommit(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// scanned returns how many rows a new reader finds in the data files.
+func (w *world) scanned(t *testing.T) (rows int64) {
+	t.Helper()
+	table := must(deltaskip.Open(ctx, w.files, limitedTo(0)))
+	defer table.Close()
+	for batch, err := range table.Scan(ctx, deltaskip.Query{}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows += batch.NumRows()
+	}
+	return rows
+}
+
+func TestACompactionInHalvesLosesNoRowIfACommitFails(t *testing.T) {
+	faults := map[string]storetest.Fault{
+		"denied":      storetest.Fail(logstore.ErrDenied),
+		"lost answer": storetest.LoseAnswer(logstore.ErrOutcomeUnknown),
+		"not durable": storetest.LoseAnswer(errors.Join(logstore.ErrOutcomeUnknown, logstore.ErrNotDurable)),
+	}
+	for name, fault := range faults {
+		for version := int64(3); version <= 5; version++ {
+			t.Run(fmt.Sprintf("%s/version=%d", name, version), func(t *testing.T) {
+				w := spreadWorld()
+				var struck atomic.Bool
+				store := storetest.Faulty(w.files, func(c storetest.Call) storetest.Fault {
+					if c.Op == storetest.PutIfAbsent && c.Name == deltalog.CommitName(version) && !struck.Swap(true) {
+						return fault
+					}
+					return nil
+				})
+				table := must(deltaskip.Open(ctx, store, limitedTo(10_000)))
+				_, err := table.Compact(ctx, deltaskip.CompactOptions{UserMetadata: strings.Repeat("x", 8000)})
+				table.Close()
+				if rows := w.scanned(t); rows != 4*partitions || !struck.Load() {
+					t.Errorf("%d rows are left after %v; the fault has struck: %t", rows, err, struck.Load())
+				}
+			})
+		}
+	}
+}
+
+// The deletes mark the same files, so a commit that is refused for its size may have merged their vectors.
+func TestRacingDeletesKeepTheLimitOfACommit(t *testing.T) {
+	const deletes = 8
+	for limit := int64(1000); limit <= 5000; limit += 500 {
+		t.Run(fmt.Sprint("limit=", limit), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := spreadWorld()
+				w.trip = 20 * time.Millisecond
+				var deleted atomic.Int64
+				var running sync.WaitGroup
+				for id := 1; id <= 2; id++ {
+					table := must(deltaskip.Open(ctx, w.connect(), limitedTo(limit)))
+					defer table.Close()
+					for p := range deletes / 2 {
+						running.Go(func() {
+							_, err := table.Delete(ctx, fmt.Sprintf("id = %d AND p = %d", id, p))
+							if err == nil {
+								deleted.Add(1)
+							} else if !errors.Is(err, action.ErrLimit) || limit >= 2000 {
+								t.Error(err)
+							}
+						})
+					}
+				}
+				running.Wait()
+				if rows := w.scanned(t); rows != 4*partitions-deleted.Load() {
+					t.Errorf("%d rows are left after %d deletes", rows, deleted.Load())
+				}
+				for _, commit := range w.commitsAfter(2) {
+					if int64(len(commit)) > limit {
+						t.Errorf("a commit has %d bytes", len(commit))
+					}
+				}
+			})
+		})
 	}
 }
