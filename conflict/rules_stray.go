@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -91,9 +92,27 @@ func (t *Transaction) checkStrayRemoves(ctx context.Context, log *deltalog.Log, 
 	if log == nil {
 		return nil
 	}
-	suspects, err := t.suspects(ctx, log, files)
-	if err != nil {
-		return errtext.Errorf("conflict: not committed: reading the removes up to version %d: %w", t.ReadVersion, err)
+	view := t.viewOfRemoves(log)
+	lacksRemoves := !view.IsComplete() && needAllRemoves(files)
+	if lacksRemoves {
+		endTurn, err := logOps.State(log).Strays.TakeTurn(ctx)
+		if err == nil {
+			defer endTurn() // the lookup also serves the transactions that wait
+			view, lacksRemoves, err = t.completeRemoves(ctx, log)
+		}
+		if err != nil {
+			return errtext.Errorf("conflict: not committed: reading the removes up to version %d: %w",
+				t.ReadVersion, err)
+		}
+	}
+	if view.IsEmpty() && !lacksRemoves {
+		return nil
+	}
+	var suspects []reusedFile
+	for f := range files {
+		if _, isMissed := view.Remover(f.id()); isMissed || lacksRemoves && f.needsAllRemoves() {
+			suspects = append(suspects, f)
+		}
 	}
 	if len(suspects) == 0 {
 		return nil
@@ -101,41 +120,23 @@ func (t *Transaction) checkStrayRemoves(ctx context.Context, log *deltalog.Log, 
 	return t.lookUpSuspects(ctx, log, suspects)
 }
 
-// suspects returns the reused files that a remove may have missed. Usually there are none.
-func (t *Transaction) suspects(
-	ctx context.Context, log *deltalog.Log, files iter.Seq[reusedFile],
-) (found []reusedFile, err error) {
-	needsAll := false
+func needAllRemoves(files iter.Seq[reusedFile]) bool {
 	for f := range files {
-		needsAll = needsAll || f.needsAllRemoves()
-	}
-	view := t.viewOfRemoves(ctx, log, needsAll)
-	lacksRemoves := needsAll && !view.IsComplete()
-	if lacksRemoves {
-		if view, lacksRemoves, err = removalOps.Complete(log, ctx, view); err != nil {
-			return nil, err
+		if f.needsAllRemoves() {
+			return true
 		}
 	}
-	if view.IsEmpty() && !lacksRemoves {
-		return nil, nil
-	}
-	for f := range files {
-		if _, isMissed := view.Remover(f.id()); isMissed || lacksRemoves && f.needsAllRemoves() {
-			found = append(found, f)
-		}
-	}
-	return found, nil
+	return false
 }
 
+// hasViewOfRemoves reports whether the transaction got a view when it began with its read version.
+func (t *Transaction) hasViewOfRemoves() bool { return !t.removes.view.IsZero() && !t.reused() }
+
 // viewOfRemoves returns what is known of the removes up to the read version.
-func (t *Transaction) viewOfRemoves(ctx context.Context, log *deltalog.Log, needsAll bool) strays.View {
+func (t *Transaction) viewOfRemoves(log *deltalog.Log) strays.View {
 	view := t.removes.view
-	if view.IsZero() || t.reused() {
-		recent := logOps.State(log).Strays
-		if needsAll && !recent.HasListed() {
-			_, _ = log.HeadAt(ctx, t.ReadVersion) // it finds the checkpoint. After an error, a lookup decides
-		}
-		view = recent.View(t.ReadVersion)
+	if !t.hasViewOfRemoves() {
+		view = logOps.State(log).Strays.View(t.ReadVersion)
 	}
 	if t.hasSelection() {
 		return view
@@ -143,10 +144,25 @@ func (t *Transaction) viewOfRemoves(ctx context.Context, log *deltalog.Log, need
 	return view.ForOwnList()
 }
 
+// completeRemoves reads the commits that the transaction's view lacks.
+func (t *Transaction) completeRemoves(
+	ctx context.Context, log *deltalog.Log,
+) (_ strays.View, needsLookup bool, _ error) {
+	if !t.hasViewOfRemoves() && !logOps.State(log).Strays.View(t.ReadVersion).IsComplete() {
+		_, _ = log.HeadAt(ctx, t.ReadVersion) // it finds the version's checkpoint. After an error, a lookup decides
+	}
+	return removalOps.Complete(log, ctx, t.viewOfRemoves(log))
+}
+
 // lookUpSuspects decides by a new snapshot, which has the newest checkpoint.
 func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, suspects []reusedFile) error {
 	version := t.ReadVersion
 	removers, err := removersAt(ctx, log, version, suspects)
+	// The log may have all winners, but no longer the read version. Its oldest version has a later checkpoint then.
+	if gone, ok := errors.AsType[*deltalog.VersionError](err); ok && version < gone.Oldest {
+		version = gone.Oldest
+		removers, err = removersAt(ctx, log, version, suspects)
+	}
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking up the removed files of version %d: %w", version, err)
 	}
@@ -155,6 +171,9 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 		switch remover, isLive := removers[f.id().Data]; {
 		case isLive && remover >= 0:
 			doubted = append(doubted, f.path)
+		case !isLive && f.isExpected && version > t.ReadVersion:
+			const text = "conflict: not committed: %s was removed before version %d: %w"
+			return unlessTriedBefore(fmt.Errorf(text, f.path, version, ErrCleanedUp), t)
 		case !isLive && f.isExpected: // a checkpoint has dropped the file since it was selected
 			logOps.State(log).Ledger.Basis().Contradict(version)
 			t.basis().Contradict(version) // the transaction may come from another Log

@@ -18,11 +18,14 @@ import (
 // A writer is what a commit's commitInfo says about its removes. The zero value is an unknown writer.
 type writer struct {
 	isExact   bool // see [strays.IsExact]
+	isTrusted bool // see [strays.IsTrusted]
 	optimizes bool
 }
 
 func writerOf(info *action.CommitInfo) writer {
-	return writer{isExact: strays.IsExact(info), optimizes: info.Operation() == "OPTIMIZE"}
+	return writer{
+		isExact: strays.IsExact(info), isTrusted: strays.IsTrusted(info), optimizes: info.Operation() == "OPTIMIZE",
+	}
 }
 
 // A fileAction is what a record needs of an add or remove.
@@ -74,7 +77,7 @@ func (c *removeCollector) seeFile(commit int32, a fileAction) {
 		c.recent.WantPlain()
 	}
 	if a.add {
-		c.files.Added = append(c.files.Added, a.file.Data)
+		c.files.Added = append(c.files.Added, a.file)
 	} else {
 		c.files.Removed = append(c.files.Removed, a.file)
 	}
@@ -84,6 +87,7 @@ func (c *removeCollector) seeFile(commit int32, a fileAction) {
 func (c *removeCollector) flushBefore(commit int) {
 	for ; c.current < commit; c.current++ {
 		c.files.Version = c.commits[c.current].Version
+		c.files.IsTrusted = c.writers[c.current].isTrusted
 		if c.writers[c.current].isExact {
 			c.files.Removed = c.files.Removed[:0]
 		}
@@ -112,7 +116,7 @@ func (c *removeCollector) finish() {
 func (l *Log) reportRemoves(c *Commit) {
 	recent := l.state.Strays
 	recent.SeeProtocol(c.Protocol)
-	files := strays.Commit{Version: c.Version}
+	files := strays.Commit{Version: c.Version, IsTrusted: strays.IsTrusted(c.Info)}
 	if len(c.Removes) > 0 && !strays.IsExact(c.Info) {
 		isFragile := func(r *action.Remove) bool { return strays.IsFragile(r.Path, r.DeletionVector != nil) }
 		if slices.ContainsFunc(c.Removes, isFragile) {
@@ -129,7 +133,7 @@ func (l *Log) reportRemoves(c *Commit) {
 		var line colstats.Line
 		for _, add := range c.adds {
 			_ = line.Scan(add.text) // the same scanner has accepted the line
-			files.Added = append(files.Added, filehash.DataFile(line.Path))
+			files.Added = append(files.Added, strays.FileOf(line.Path, line.DeletionVector))
 		}
 	}
 	recent.See(&files)

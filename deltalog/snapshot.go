@@ -113,6 +113,7 @@ func buildVersion[T tableState](
 		l.forgetIfUnusable(seg, state, err)
 		if err == nil {
 			l.state.End.SeeMetadata(state.metadata())
+			l.state.Strays.SeeOlderCheckpoint(seg.checkpoint.version)
 		}
 		return state, err
 	}

@@ -82,3 +82,9 @@ func IsExact(info *action.CommitInfo) bool {
 	isDeltaRS := strings.HasPrefix(engine, "delta-rs:") || bytes.HasPrefix(client, []byte(`"delta-rs.`))
 	return isDeltaRS && !ledger.Respells(info)
 }
+
+// IsTrusted reports whether a checkpoint by a commit's writer is taken to drop no file. A commit without removes has no
+// mark of [MarkOwn]. But each commit of this library has a txnId, and Trino's have none. info may be nil.
+func IsTrusted(info *action.CommitInfo) bool {
+	return IsExact(info) || info != nil && info.TxnID() != ""
+}

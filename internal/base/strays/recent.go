@@ -1,10 +1,13 @@
 package strays
 
 import (
+	"context"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -28,11 +31,11 @@ type checkpoint struct {
 type Recent struct {
 	wantsPlain atomic.Bool
 	bytes      atomic.Int64
+	turn       *semaphore.Weighted // see [Recent.TakeTurn]
 
 	mu          sync.Mutex
 	record      *Record
-	checkpoints []checkpoint // in ascending order
-	hasListed   bool
+	checkpoints []checkpoint       // in ascending order
 	limit       int                // of the entries
 	resized     *func(bytes int64) // of the owner; may be nil
 }
@@ -40,7 +43,15 @@ type Recent struct {
 // NewRecent returns the removes of a log of which nothing has been read.
 func NewRecent() *Recent {
 	const limit = MaxBytes / EntryBytes
-	return &Recent{record: newRecord(limit), limit: limit}
+	return &Recent{record: newRecord(limit), limit: limit, turn: semaphore.NewWeighted(1)}
+}
+
+// TakeTurn waits until no other caller completes a view. What one caller reads then serves those that have waited.
+func (r *Recent) TakeTurn(ctx context.Context) (end func(), err error) {
+	if err := r.turn.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	return func() { r.turn.Release(1) }, nil
 }
 
 // Own lowers the limit, in bytes, and calls resized with each new size. A later owner takes over. release frees the
@@ -129,17 +140,13 @@ func (r *Recent) Settle(v View, missed []uint64) {
 // if there is none.
 func (r *Recent) SeeCheckpoint(version int64, listed Range) {
 	r.change(func() {
-		r.hasListed = true
 		r.checkpoints = slices.DeleteFunc(r.checkpoints, func(c checkpoint) bool {
 			return c.version > version && c.version >= listed.First // it was deleted
 		})
 		if version <= r.newestCheckpoint() {
 			return
 		}
-		r.checkpoints = append(r.checkpoints, checkpoint{version: version, end: listed.Last})
-		if len(r.checkpoints) > maxCheckpoints {
-			r.checkpoints = slices.Delete(r.checkpoints, 0, 1)
-		}
+		r.insertCheckpoint(len(r.checkpoints), checkpoint{version: version, end: listed.Last})
 		r.endEntries()
 	})
 }
@@ -149,11 +156,22 @@ func (r *Recent) SeeOwnCheckpoint(version int64) {
 	r.SeeCheckpoint(version, Range{First: math.MaxInt64, Last: version})
 }
 
-// HasListed reports whether [Recent.SeeCheckpoint] has been called. Until then, views begin with version 0.
-func (r *Recent) HasListed() bool {
+// SeeOlderCheckpoint records the checkpoint from which a version was read, or -1. The newest one is already known.
+func (r *Recent) SeeOlderCheckpoint(version int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.hasListed
+	next := slices.IndexFunc(r.checkpoints, func(c checkpoint) bool { return c.version >= version })
+	if version >= 0 && next >= 0 && r.checkpoints[next].version > version {
+		r.insertCheckpoint(next, checkpoint{version: version, end: r.checkpoints[next].end})
+	}
+}
+
+// insertCheckpoint drops the oldest checkpoint if there are too many. The caller holds mu.
+func (r *Recent) insertCheckpoint(i int, c checkpoint) {
+	r.checkpoints = slices.Insert(r.checkpoints, i, c)
+	if len(r.checkpoints) > maxCheckpoints {
+		r.checkpoints = slices.Delete(r.checkpoints, 0, 1)
+	}
 }
 
 func (r *Recent) newestCheckpoint() int64 {

@@ -13,7 +13,7 @@ var (
 
 func removing(version int64, files ...File) *Commit { return &Commit{Version: version, Removed: files} }
 
-func adding(version int64, f File) *Commit { return &Commit{Version: version, Added: []uint64{f.Data}} }
+func adding(version int64, f File) *Commit { return &Commit{Version: version, Added: []File{f}} }
 
 func recentOf(commits ...*Commit) *Recent {
 	r := NewRecent()
@@ -35,7 +35,8 @@ func TestRemover(t *testing.T) {
 		"a later add":                   {[]*Commit{removing(2, bare), adding(3, marked)}, -1},
 		"an earlier add, seen later":    {[]*Commit{removing(2, bare), adding(1, marked)}, 2},
 		"an earlier remove, seen later": {[]*Commit{removing(2, bare), removing(1, marked)}, 2},
-		"an add in the same commit":     {[]*Commit{{Version: 2, Removed: []File{bare}, Added: []uint64{bare.Data}}}, -1},
+		"an add in the same commit":     {[]*Commit{{Version: 2, Removed: []File{bare}, Added: []File{marked}}}, -1},
+		"a sibling in the same commit":  {[]*Commit{{Version: 2, Removed: []File{bare}, Added: []File{bare}}}, 2},
 	} {
 		version, found := recentOf(tt.commits...).View(5).Remover(marked)
 		if found != (tt.want >= 0) || found && version != tt.want {

@@ -10,23 +10,26 @@ import (
 // A Commit has the file actions of one commit.
 type Commit struct {
 	Version int64
-	Removed []File   // nil if its writer is exact
-	Added   []uint64 // the Data of the files
+	Removed []File // nil if its writer is exact
+	Added   []File
+	// IsTrusted means that a checkpoint by its writer drops no file: see [IsTrusted].
+	IsTrusted bool
 }
 
 // An entry is the last remove of a data file by a writer that isn't exact.
 type entry struct {
 	version int64
-	key     uint64
+	key     uint64 // of the file that is not in doubt: the removed one, or the one that the same commit adds
 }
 
 // A Record has the removes of some commits that may be stray. It is safe for concurrent use.
 type Record struct {
 	mu      sync.Mutex
-	entries map[uint64]entry // by data file; none for a file that was added again
+	entries map[uint64]entry // by data file; none for a file that a later commit has added again
 	newest  int64            // no entry has a later version
 	limit   int              // of the entries
 	seen    versions
+	trusted versions // see [Commit.IsTrusted]
 	// Entries up to this version have been dropped. Unlike a commit that wasn't seen, reading them again doesn't help.
 	forgotten int64
 }
@@ -42,18 +45,23 @@ func (r *Record) See(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.seen.add(Range{c.Version, c.Version})
+	if c.IsTrusted {
+		r.trusted.add(Range{c.Version, c.Version})
+	}
 	if len(c.Removed)+len(r.entries) == 0 {
 		return
 	}
-	// A commit that gives a file a new vector has both actions, in either order.
 	removed := make(map[uint64]entry, len(c.Removed))
 	for _, file := range c.Removed {
 		removed[file.Data] = entry{version: c.Version, key: file.Key}
 	}
 	for _, file := range c.Added {
-		delete(removed, file)
-		if r.entries[file].version <= c.Version {
-			delete(r.entries, file)
+		// A commit that gives a file a new vector has both actions. Its remove may still miss the old vector.
+		if _, isReplaced := removed[file.Data]; isReplaced {
+			removed[file.Data] = entry{version: c.Version, key: file.Key}
+		}
+		if r.entries[file.Data].version <= c.Version {
+			delete(r.entries, file.Data)
 		}
 	}
 	r.insert(removed, c.Version)
@@ -117,8 +125,8 @@ func (r *Record) after(version int64) *Record {
 	for _, e := range r.entries {
 		if ended.has(e.version) {
 			return &Record{
-				entries: r.without(ended), newest: r.newest, limit: r.limit, seen: slices.Clone(r.seen),
-				forgotten: max(r.forgotten, version),
+				entries: r.without(ended), newest: r.newest, limit: r.limit, forgotten: max(r.forgotten, version),
+				seen: slices.Clone(r.seen), trusted: slices.Clone(r.trusted),
 			}
 		}
 	}
@@ -159,6 +167,9 @@ func (r *Record) merge(other *Record) {
 	}
 	for _, seen := range other.seen {
 		r.seen.add(seen)
+	}
+	for _, trusted := range other.trusted {
+		r.trusted.add(trusted)
 	}
 }
 

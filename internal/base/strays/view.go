@@ -6,6 +6,8 @@ type View struct {
 	commits Range
 	// isEarly means that the checkpoint may be younger than a list of the version's files that a program has made.
 	isEarly bool
+	// hasCheckpointer means that the first commit is that of the checkpoint, and must be trusted.
+	hasCheckpointer bool
 }
 
 // IsZero reports whether v is the zero View.
@@ -15,12 +17,13 @@ func (v View) IsZero() bool { return v.record == nil }
 func (v View) Commits() Range { return v.commits }
 
 // ForOwnList returns the view for a program that has listed the files itself, at an unknown time. If that may have been
-// before the checkpoint, then the checkpoint's own commit matters too, because Trino writes one after each OPTIMIZE.
-// So do the entries that the checkpoint has ended: see [Recent.SeeCheckpoint].
+// before the checkpoint, then the list may have files that the checkpoint has dropped. So the view is complete only if
+// the checkpoint has ended no entries, and its commit is from a trusted writer.
 func (v View) ForOwnList() View {
 	if v.isEarly {
 		v.commits.First--
 		v.isEarly = false
+		v.hasCheckpointer = true
 	}
 	return v
 }
@@ -32,6 +35,9 @@ func (v View) IsComplete() bool {
 	}
 	v.record.mu.Lock()
 	defer v.record.mu.Unlock()
+	if v.hasCheckpointer && !v.record.trusted.hasAll(Range{v.commits.First, v.commits.First}) {
+		return false
+	}
 	return v.record.covers(v.commits)
 }
 

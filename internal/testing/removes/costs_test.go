@@ -129,7 +129,9 @@ func TestNewFilesReadNoSkippedCommits(t *testing.T) {
 		tb.write(unknownEngine, "WRITE", tb.newFile(""))
 		tb.checksum()
 		for _, actions := range [][]action.Action{{tb.newFile("p=New%20York/")}, {removal(plain), marked(plain)}} {
-			_, sent := tb.far.Trips(func() { check(beginThenList(tb, tb.committer(tb.far), idOf(plain)).commit(actions)) })
+			_, sent := tb.far.Trips(func() {
+				check(beginThenList(tb, tb.committer(tb.far), idOf(plain)).commit(actions))
+			})
 			for _, r := range sent {
 				if r.Name == deltalog.CommitName(2) {
 					t.Errorf("%T: %+v", actions[0], r)

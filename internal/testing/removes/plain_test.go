@@ -38,7 +38,8 @@ func TestNamesDoNotMatterWithoutVectorsAndEscapes(t *testing.T) {
 			const tries = 20
 			var exact, unknown [steps][]string
 			differs := func(step int) bool {
-				return !slices.ContainsFunc(exact[step], func(s string) bool { return slices.Contains(unknown[step], s) })
+				isShared := func(outcome string) bool { return slices.Contains(unknown[step], outcome) }
+				return !slices.ContainsFunc(exact[step], isShared)
 			}
 			for step, try := 0, 0; step < steps; {
 				if !differs(step) {
@@ -106,7 +107,8 @@ func plainStep(tb *table, r *rand.Rand, engine string, routes []route, o deltask
 	switch r.IntN(6) {
 	case 0:
 		return func() error {
-			_, err := maintenance.Checkpoint(ctx, deltalog.Open(tb.far, deltalog.Options{}), maintenance.CheckpointOptions{})
+			log := deltalog.Open(tb.far, deltalog.Options{})
+			_, err := maintenance.Checkpoint(ctx, log, maintenance.CheckpointOptions{})
 			return err
 		}
 	case 1:
