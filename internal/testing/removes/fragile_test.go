@@ -11,6 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/strays"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/maintenance"
 )
 
 // spellings has folders as adds spell them, and as a careless remove may.
@@ -191,5 +193,47 @@ func TestPlainRemoveOfAnEscapedFileInACheckpoint(t *testing.T) {
 	_, err := table.Restore(t.Context(), deltaskip.RestoreOptions{Version: new(int64(1))})
 	if !errors.Is(err, strays.ErrDoubted) {
 		t.Errorf("restore: %v", err)
+	}
+}
+
+func TestAnAddIsDoubtedBesideTheRemoveOfAnotherFile(t *testing.T) {
+	tb := newTable(t, true)
+	missed, other := marked(tb.newFile("")), tb.newFile("")
+	tb.write(unknownEngine, "WRITE", missed, other)
+	tb.write(unknownEngine, "DELETE", &action.Remove{Path: missed.Path})
+	err := beginThenList(tb, tb.committer(tb.store), idOf(other)).commit([]action.Action{removal(other), missed})
+	if !errors.Is(err, strays.ErrDoubted) {
+		t.Error(err)
+	}
+}
+
+// Readers skip the first remove, because nothing has shown them an escape yet. So their views are incomplete.
+func TestRestoreWithASkippedRemove(t *testing.T) {
+	for _, isMissed := range []bool{false, true} {
+		tb := newTable(t, false)
+		kept, removed := tb.newFile("p%3D1/"), tb.newFile("")
+		tb.checkpoint(tb.write(unknownEngine, "WRITE", kept, removed), nil)
+		version := tb.write(unknownEngine, "DELETE", removal(removed))
+		tb.write(unknownEngine, "WRITE", tb.newFile(""))
+		if isMissed {
+			tb.write(unknownEngine, "DELETE", &action.Remove{Path: strings.Replace(kept.Path, "%3D", "%3d", 1)})
+		}
+		table := tb.open(tb.store, deltaskip.Options{})
+		_, err := table.Restore(t.Context(), deltaskip.RestoreOptions{Version: &version})
+		if isMissed && !errors.Is(err, strays.ErrDoubted) || !isMissed && err != nil {
+			t.Errorf("missed %t: %v", isMissed, err)
+		}
+	}
+}
+
+func TestCheckpointWaitsIfOnlyTheLastOneHasTheVector(t *testing.T) {
+	tb := newTable(t, true)
+	file := marked(tb.newFile(""))
+	tb.checkpoint(tb.write(unknownEngine, "WRITE", file), nil)
+	tb.write(unknownEngine, "OPTIMIZE", &action.Remove{Path: file.Path}, tb.newFile(""))
+	now := must(tb.log().Head(t.Context())).Entry.ModTime
+	_, err := maintenance.Checkpoint(t.Context(), tb.log(), maintenance.CheckpointOptions{Now: now})
+	if !errors.Is(err, logstore.ErrNotWritten) {
+		t.Error(err)
 	}
 }
