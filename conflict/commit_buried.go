@@ -173,16 +173,6 @@ func (g *commitGroup) refuseCleanedUp(err error) bool {
 	return true
 }
 
-// unlessTriedBefore adds a warning to a refusal: not all commits were searched, so an earlier call may have committed
-// the transaction.
-func unlessTriedBefore(refusal error, txn *Transaction) error {
-	info := txn.CommitInfo
-	if info == nil || info.TxnID() == "" {
-		return refusal
-	}
-	return fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)", refusal, info.TxnID())
-}
-
 // fate returns what became of a transaction whose commit exists under the name of a version.
 func (c *Committer) fate(ctx context.Context, version int64) (Fate, error) {
 	switch place, err := c.log.Locate(ctx, version); {

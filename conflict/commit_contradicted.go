@@ -2,7 +2,6 @@ package conflict
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -54,14 +53,6 @@ func (g *commitGroup) refuseContradicted(ctx context.Context) (left bool) {
 		}
 	}
 	return len(g.members) > 0
-}
-
-var errContradicted = fmt.Errorf(
-	"another writer has overwritten a commit, or changed paths in a checkpoint: %w", ErrCleanedUp)
-
-func contradictedError(txn *Transaction) error {
-	err := fmt.Errorf("conflict: not committed: since version %d was read, %w", txn.ReadVersion, errContradicted)
-	return unlessTriedBefore(err, txn)
 }
 
 // compareSpellings records a contradiction if a checkpoint has respelled a file that a member changes. The member's

@@ -539,6 +539,24 @@ var ErrFilesGone = errors.New("files of the version no longer exist")
 // up, or whose view the log contradicts. Nothing was written. Read the table again and redo the work.
 var ErrCleanedUp = errors.New("the log no longer has all versions since the one that was read: read the table again")
 
+var errContradicted = fmt.Errorf(
+	"another writer has overwritten a commit, or changed paths in a checkpoint: %w", ErrCleanedUp)
+
+func contradictedError(txn *Transaction) error {
+	err := fmt.Errorf("conflict: not committed: since version %d was read, %w", txn.ReadVersion, errContradicted)
+	return unlessTriedBefore(err, txn)
+}
+
+// unlessTriedBefore adds a warning to a refusal: not all commits were searched, so an earlier call may have committed
+// the transaction.
+func unlessTriedBefore(refusal error, txn *Transaction) error {
+	info := txn.CommitInfo
+	if info == nil || info.TxnID() == "" {
+		return refusal
+	}
+	return fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)", refusal, info.TxnID())
+}
+
 // ErrUnsupportedMode is returned for a mode that this version of the package does not support.
 var ErrUnsupportedMode = errors.New("conflict: mode is not supported yet")
 
