@@ -3,6 +3,7 @@ package strays
 import (
 	"fmt"
 
+	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/sentinel"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -18,10 +19,10 @@ type Error struct {
 
 func (e *Error) Error() string {
 	return fmt.Sprintf("version %d removes the file with another deletion vector or spelling, as Trino's OPTIMIZE, "+
-		"DELETE and CREATE OR REPLACE do, so only a checkpoint shows whether the table still has it: %v. If that "+
-		"version's writer writes none, run `deltaskip checkpoint TABLE`, which keeps the file. Then look for doubled "+
-		"rows if that version is an OPTIMIZE. Otherwise the rows that it meant to delete are still there, so repeat "+
-		"the delete", e.Version, ErrDoubted)
+		"DELETE and CREATE OR REPLACE do, so only a checkpoint shows whether the table still has it: %v. After an "+
+		"OPTIMIZE, Trino writes one. If none comes within %.0f minutes, run `deltaskip checkpoint TABLE`, and look for "+
+		"doubled rows. After any other statement, the deleted rows are still there: run that command now, and then "+
+		"repeat the delete", e.Version, ErrDoubted, ledger.WatchedFor.Minutes())
 }
 
 func (e *Error) Unwrap() error { return ErrDoubted }
