@@ -20,9 +20,9 @@ type Error struct {
 func (e *Error) Error() string {
 	return fmt.Sprintf("version %d removes the file with another deletion vector or spelling, as Trino's OPTIMIZE, "+
 		"DELETE and CREATE OR REPLACE do, so only a checkpoint shows whether the table still has it: %v. After an "+
-		"OPTIMIZE, Trino writes one. If none comes within %.0f minutes, run `deltaskip checkpoint TABLE`, and look for "+
-		"doubled rows. After any other statement, the deleted rows are still there: run that command now, and then "+
-		"repeat the delete", e.Version, ErrDoubted, ledger.WatchedFor.Minutes())
+		"OPTIMIZE, Trino writes one. If none comes within %.0f minutes, run `deltaskip checkpoint TABLE`, and look "+
+		"for doubled rows. After any other statement, the deleted rows are still there: run that command now, and "+
+		"then repeat the delete", e.Version, ErrDoubted, ledger.WatchedFor.Minutes())
 }
 
 func (e *Error) Unwrap() error { return ErrDoubted }

@@ -152,3 +152,21 @@ func TestACheckpointReplacesTheReadVersion(t *testing.T) {
 		}
 	}
 }
+
+// The table lacks the new files of a compaction, which is no sign that a checkpoint has dropped them.
+func TestALookupAcceptsTheNewFilesOfACompaction(t *testing.T) {
+	tb := newTable(t, true)
+	file := tb.newFile("p=New%20York/")
+	tb.checkpoint(tb.write(unknownEngine, "WRITE", file), nil) // its writer is unknown, so an own list takes a lookup
+	head := must(tb.log().Head(t.Context()))
+	txn := &conflict.Transaction{ReadVersion: head.Version, Protocol: head.Protocol, Metadata: head.Metadata}
+	remove := removal(listed(tb, txn, idOf(file)))
+	remove.DataChange = false
+	merged := tb.newFile("p=New%20York/")
+	merged.DataChange = false
+	txn.Actions = []action.Action{remove, merged}
+	txn.Describe("OPTIMIZE", "test")
+	if _, err := tb.committer(tb.store).Commit(t.Context(), txn); err != nil {
+		t.Error(err)
+	}
+}
