@@ -178,7 +178,7 @@ var rowCalls = []Call{
 			return c, err
 		}
 		txn, files, err := t.BeginWhere(ctx, deltaskip.Read{SQL: "id = 8"})
-		if err != nil {
+		if err != nil || len(files) == 0 { // the same call may have run just before
 			return c, err
 		}
 		txn.Actions = append(txn.Actions, files[0].Removal(new(time.Now().UnixMilli()), true))
