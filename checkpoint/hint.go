@@ -188,11 +188,11 @@ func listComplete(ctx context.Context, store logstore.Store, first, last int64) 
 // now proves no fault of the hint, so it is no error.
 func (c listedCheckpoint) showsSidecars(ctx context.Context, store logstore.Store) (bool, error) {
 	top, err := openTop(ctx, store, c.files, Options{})
-	defer top.Close() // only read: nothing is lost when closing fails
 	has := false
 	if err == nil {
 		has, err = top.hasSidecars(ctx)
 	}
+	top.Close() // only read: nothing is lost when closing fails
 	if errors.Is(err, ErrCorrupt) || errors.Is(err, action.ErrLimit) || errors.Is(err, logstore.ErrNotFound) {
 		return false, nil
 	}

@@ -281,7 +281,7 @@ func (l *Log) factsIn(
 		return has, nil
 	}
 	isOther := func(path, _ []byte) bool { return !subjects[fileSubject(string(path))] }
-	for text, err := range s.checkpoint.BriefAdds(ctx, isOther) {
+	for text, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, isOther) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
@@ -293,7 +293,7 @@ func (l *Log) factsIn(
 			has[liveFact(add.Key())] = true
 		}
 	}
-	for r, err := range s.checkpoint.BriefRemoves(ctx, isOther) {
+	for r, err := range replayOps.BriefRemoves(s.checkpoint.Checkpoint, ctx, isOther) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
