@@ -167,14 +167,19 @@ func TestHintMustGiveTheExactNamesOfItsCheckpoint(t *testing.T) {
 	}
 }
 
-func TestOnlyTablesWithV2OpenACheckpointToJudgeItsHint(t *testing.T) {
-	l := renamed(t, checkpoint.Name{Version: 3})
-	unreadable := storetest.Faulty(l.store, func(c storetest.Call) storetest.Fault {
+// failingParquet returns a store in which each request for a Parquet file fails.
+func failingParquet(store logstore.Store, err error) logstore.Store {
+	return storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
 		if strings.HasSuffix(c.Name, ".parquet") {
-			return storetest.Fail(logstore.ErrDenied)
+			return storetest.Fail(err)
 		}
 		return nil
 	})
+}
+
+func TestOnlyTablesWithV2OpenACheckpointToJudgeItsHint(t *testing.T) {
+	l := renamed(t, checkpoint.Name{Version: 3})
+	unreadable := failingParquet(l.store, logstore.ErrDenied)
 	for _, p := range []*action.Protocol{nil, {}, withV2} {
 		fault, err := hintOps.Fault(t.Context(), unreadable, p)
 		if fault != "" || errors.Is(err, logstore.ErrDenied) != (p == withV2) {
@@ -193,11 +198,6 @@ func TestDamagedCheckpointIsNoFaultOfItsHint(t *testing.T) {
 
 func TestCheckpointThatIsCleanedUpAfterTheListingIsNoError(t *testing.T) {
 	l := renamed(t, checkpoint.Name{Version: 3})
-	cleaned := storetest.Faulty(l.store, func(c storetest.Call) storetest.Fault {
-		if strings.HasSuffix(c.Name, ".parquet") {
-			return storetest.Fail(logstore.ErrNotFound)
-		}
-		return nil
-	})
+	cleaned := failingParquet(l.store, logstore.ErrNotFound)
 	l.must(hintOps.Mend(t.Context(), cleaned, withV2))
 }

@@ -219,13 +219,8 @@ func (c *Checker) live(ctx context.Context, version int64, wanted map[dataFile]b
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	defer c.reportScan(ctx, version, reasonPaths, began)
-	return c.liveIn(ctx, s, wanted)
-}
-
-// liveIn returns the wanted data files of a snapshot.
-func (c *Checker) liveIn(ctx context.Context, s *deltalog.Snapshot, wanted map[dataFile]bool) (spellings, error) {
 	var found spellings
-	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) {
+	err = s.WithFallback(ctx, func(s *deltalog.Snapshot) (err error) {
 		found, err = c.searchPaths(ctx, s, wanted)
 		return err
 	})

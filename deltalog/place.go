@@ -162,7 +162,8 @@ func (l *Log) listToBase(ctx context.Context, ls *listing, version, newestBase i
 func (ls *listing) late(first int64) map[int64]bool {
 	late := map[int64]bool{}
 	newest, _ := ls.newest()
-	var oldestCommit, oldestCheckpoint time.Time // of the versions after c; of those that cover c
+	var oldestCommit time.Time     // among the commits after c
+	var oldestCheckpoint time.Time // among the checkpoints that cover c
 	checkpoints := ls.checkpoints
 	for _, c := range slices.Backward(between(ls.commits, first, newest)) {
 		for ; len(checkpoints) > 0 && checkpoints[0].version >= c.Version; checkpoints = checkpoints[1:] {

@@ -27,8 +27,8 @@ var (
 var errColumnsChanged = errors.New(
 	"another writer has changed the table's columns, or replaced the table: run the command again")
 
-// commit empties the batch. A commit leaves out the files that other writers change at the last moment, and those
-// that would make it too large. Those that are still in the table go into a further commit, for which no row is read
+// commit empties the batch. A commit leaves out a file if another writer changes it at the last moment, or if the
+// commit would get too large. If the table still has that file, a further commit repairs it without reading its rows
 // again. Each commit has at least one file.
 func (r *repair) commit(ctx context.Context) error {
 	for len(r.batch.files) > 0 {

@@ -18,8 +18,8 @@
 //
 //  1. A record knows which commits it has seen. A view that lacks one gives no answer about a fragile file: see
 //     [IsFragile]. So forgetting costs a lookup, and never hides a remove.
-//  2. A table without deletion vectors and escapes has no entries, whoever has written its commits. Neither has a table
-//     whose writers match files exactly: see [IsExact].
+//  2. A table without deletion vectors and escapes has no entries, regardless of its writers. Writers that match files
+//     exactly cause no entries in any table: see [IsExact].
 //  3. [Recent] has a limit, and drops its entries when a checkpoint has their commits. A transaction keeps the record
 //     that it began with, because its files may be from before that checkpoint.
 package strays

@@ -46,7 +46,7 @@ func NewRecent() *Recent {
 	return &Recent{record: newRecord(limit), limit: limit, turn: semaphore.NewWeighted(1)}
 }
 
-// TakeTurn waits until no other caller completes a view. What one caller reads then serves those that have waited.
+// TakeTurn waits until no other caller completes a view. Waiting callers then needn't read the same commits.
 func (r *Recent) TakeTurn(ctx context.Context) (end func(), err error) {
 	if err := r.turn.Acquire(ctx, 1); err != nil {
 		return nil, err
@@ -129,8 +129,8 @@ func (r *Recent) Merge(other *Record) {
 	})
 }
 
-// Settle replaces the entries of a snapshot's commits by those that have missed a file. The view must be complete.
-// missed has the Data of these files.
+// Settle records the result of a lookup. Among the view's commits, it keeps only the removes that have missed a file.
+// missed has the Data of these files. The view must be a snapshot's, and complete.
 func (r *Recent) Settle(v View, missed []uint64) {
 	stray := v.record.only(missed)
 	r.change(func() { r.record.replace(v.commits, stray) })

@@ -29,7 +29,7 @@ type story struct {
 	waiting    []begun
 
 	missed     map[string]bool // the ids of the files that the next checkpoint of the careless writer drops
-	dropped    map[string]bool // those that it has dropped
+	dropped    map[string]bool // the ids of the files that the careless writer has dropped
 	everMissed map[string]bool
 	lastMiss   int64
 	refusals   int
