@@ -12,6 +12,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/schema"
@@ -199,9 +201,9 @@ func (b *JSONBuilder) NewBatch() arrow.RecordBatch {
 	return b.rows.Flush(b.o.Allocator)
 }
 
-// ReadJSON reads JSON lines: one object on each line, in UTF-8. [JSONBuilder] has the rules, and a nil schema is
-// inferred. A batch is valid until the next iteration. Iteration stops at the first error, which is a [*LineError] for
-// a bad line. Input without rows gives no batch.
+// ReadJSON reads JSON lines: one object on each line, in UTF-8, or in UTF-16 with a byte order mark. [JSONBuilder] has
+// the rules, and a nil schema is inferred. A batch is valid until the next iteration. Iteration stops at the first
+// error, which is a [*LineError] for a bad line. Input without rows gives no batch.
 func ReadJSON(r io.Reader, s *arrow.Schema, o JSONOptions) iter.Seq2[arrow.RecordBatch, error] {
 	return func(yield func(arrow.RecordBatch, error) bool) {
 		b, err := NewJSONBuilder(s, o)
@@ -245,13 +247,12 @@ func (b *JSONBuilder) Infer(r io.Reader) error {
 
 // read adds all lines. It calls flush to empty the builder, and stops if flush returns false.
 func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
-	r := bufio.NewReaderSize(from, 64<<10)
+	const bufferBytes = 64 << 10
+	from = bufio.NewReaderSize(from, bufferBytes) // the decoder's own reads are small
+	r := bufio.NewReaderSize(transform.NewReader(from, unicode.BOMOverride(transform.Nop)), bufferBytes)
 	var long []byte // a line that is longer than the buffer
 	for end := false; !end; {
 		line, err := r.ReadSlice('\n')
-		if b.lines == 0 && isUTF16(line) { // no line would be right, so OnBadLine is not asked
-			return &LineError{Line: 1, Reason: "the input is in UTF-16 or UTF-32: convert it to UTF-8"}
-		}
 		if err == bufio.ErrBufferFull {
 			long = append(long[:0], line...)
 			for err == bufio.ErrBufferFull && (len(long) <= b.o.MaxLineBytes+1 || b.o.OnBadLine != nil) {
@@ -285,12 +286,6 @@ func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
 		}
 	}
 	return nil
-}
-
-// isUTF16 reports whether a text starts as JSON lines do in UTF-16 or UTF-32.
-func isUTF16(text []byte) bool {
-	start := rowbuild.View(text[:min(2, len(text))])
-	return start == "\xff\xfe" || start == "\xfe\xff" || start == "{\x00" || start == "\x00{"
 }
 
 // fieldsOf returns the Delta fields of an Arrow schema, which may be nil.

@@ -191,7 +191,10 @@ func TestLines(t *testing.T) {
 		{in: "{}\r{}", want: "!end each object with a line feed"},
 		{in: "[{}]", want: "!one object on each line"},
 		{in: "null", want: "!line 1 is not a JSON object"},
-		{in: "\xff\xfe{\x00}\x00", want: "!UTF-16"},
+		{in: "\xff\xfe{\x00}\x00\n\x00", want: `{"a":null}`},
+		{in: "\xfe\xff\x00{\x00}", want: `{"a":null}`},
+		{in: "{\x00}\x00", want: "!line 1 is not a JSON object in UTF-8"},
+		{in: "\ufeff{\"a\":\"\xff\"}", want: "!UTF-8"},
 		{in: long + "\r\n", want: long, o: JSONOptions{MaxLineBytes: len(long)}},
 		{in: "{}\n" + long, want: "!line 2: the line is longer than the limit MaxLineBytes of 99", o: JSONOptions{
 			MaxLineBytes: 99,

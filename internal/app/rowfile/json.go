@@ -101,9 +101,6 @@ func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.
 		b := builders.Get().(*records.JSONBuilder)
 		text := from.text
 		err := addLines(b, from)
-		if bad, ok := errors.AsType[*records.LineError](err); ok && bad.Line == 1 { // ReadJSON also detects UTF-16
-			err = cmp.Or(each(records.ReadJSON(strings.NewReader(from.text), s, o), nil), err)
-		}
 		var padded []paddedNumber
 		if err == nil {
 			padded = findPadded(text[:len(text)-len(from.text)], known)
