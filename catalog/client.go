@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 	"github.com/deltaskip/deltaskip/internal/base/useragent"
 )
 
@@ -62,6 +63,9 @@ const (
 // NewClient returns a client for a server, such as https://catalog.example.com or http://localhost:8080. It sends no
 // request.
 func NewClient(server string, o ClientOptions) (*Client, error) {
+	if err := urlsecret.Check(server); err != nil {
+		return nil, fmt.Errorf("catalog: the server's URL: %w", err)
+	}
 	u, err := url.Parse(server)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: the server's URL: %w", err)

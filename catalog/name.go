@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 // ErrName matches the error for text that doesn't name a table.
@@ -19,6 +21,9 @@ const Scheme = "uc://"
 // ParseName parses CATALOG.SCHEMA.TABLE, with or without uc:// before it. As in SQL, a part with a dot or a backquote
 // needs backquotes around it.
 func ParseName(text string) (Name, error) {
+	if err := urlsecret.Check(text); err != nil {
+		return Name{}, fmt.Errorf("catalog: %w: %w", ErrName, err)
+	}
 	rest := strings.TrimPrefix(text, Scheme)
 	var parts []string
 	for {

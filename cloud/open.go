@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/cloud/s3store"
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -61,7 +62,7 @@ func Open(ctx context.Context, table string) (*Store, error) {
 func openDirectory(table string) (*Store, error) {
 	dir, err := localpath.Of(table)
 	if err != nil {
-		return nil, fmt.Errorf("cloud: %w: %q: %w", ErrURL, table, err)
+		return nil, fmt.Errorf("cloud: %w: %q: %w", ErrURL, urlsecret.Hide(table), err)
 	}
 	local, err := logstore.OpenLocal(dir)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 // Local is a table in a folder of a local file system. The file system must support hard links.
@@ -41,7 +42,7 @@ var errNoFolder = fmt.Errorf(
 // directoryOf returns the directory that a path or a file URL names.
 func directoryOf(name string) (string, error) {
 	dir, err := localpath.Of(name)
-	shown, _, _ := strings.Cut(name, "?") // parameters may have credentials
+	shown, _, _ := strings.Cut(urlsecret.Hide(name), "?") // parameters may have credentials
 	switch {
 	case name == "":
 		return "", errNoFolder

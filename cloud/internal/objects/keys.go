@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/catalog"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -17,6 +18,9 @@ func Storage(
 	open func(context.Context, *url.URL, *Keys) (*Store, error),
 ) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {
 	return func(ctx context.Context, location string, credentials *catalog.Credentials) (catalog.Folder, error) {
+		if err := urlsecret.Check(location); err != nil {
+			return nil, fmt.Errorf("cloud: %w: %w", ErrURL, err)
+		}
 		u, err := url.Parse(location)
 		if err != nil {
 			return nil, fmt.Errorf("cloud: %w: %w", ErrURL, err)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -63,6 +64,9 @@ var hadoopSchemes = map[string]string{
 
 // ParseTable parses the name of a table and converts Hadoop's names to URLs with our own schemes.
 func ParseTable(table string) (*url.URL, error) {
+	if err := urlsecret.Check(table); err != nil {
+		return nil, fmt.Errorf("cloud: %w: %w", ErrURL, err)
+	}
 	scheme, rest, _ := strings.Cut(table, "://")
 	to := hadoopSchemes[strings.ToLower(scheme)]
 	if to == "" {

@@ -103,6 +103,9 @@ func (a *App) Prepare(cmd *cobra.Command) error {
 	if err := checkStandardInput(cmd.Flags()); err != nil {
 		return err
 	}
+	if err := checkURLs(cmd); err != nil {
+		return err
+	}
 	if err := a.chooseFormat(cmd); err != nil {
 		return err
 	}
@@ -167,7 +170,7 @@ func (a *App) startProfiles() error {
 func (a *App) Finish(err error) error {
 	close(a.finished)
 	a.noticing.Wait()
-	answered := err == nil || errors.Is(err, ErrConflict)
+	answered := err == nil || errors.Is(err, ErrConflict) || errors.As(err, new(PartialError))
 	var errs []error
 	for _, stop := range a.stop {
 		errs = append(errs, stop())

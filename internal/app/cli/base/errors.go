@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 // ErrConflict ends a command that has printed a conflict: between transactions, or between statistics and rows.
@@ -30,12 +31,17 @@ func (e InputError) Error() string { return e.Err.Error() }
 
 func (e InputError) Unwrap() error { return e.Err }
 
+// A PartialError ends a command that has printed its whole answer, in which some parts are errors.
+type PartialError struct{ Text string }
+
+func (e PartialError) Error() string { return e.Text }
+
 // Unchanged is how a command that stops early says that the table is as it was.
 const Unchanged = "nothing was changed"
 
 // OneLine joins the lines of an error, such as a predicate and its syntax error, for scripts that read stderr line by
 // line. It drops the line with the caret, which only makes sense below the predicate. The error text contains the
-// column. It also drops the names of the library's packages.
+// column. It also drops the names of the library's packages, and the secrets of URLs, which any argument may have.
 func OneLine(err error) string {
 	var parts []string
 	for line := range strings.Lines(errtext.Message(err)) {
@@ -47,7 +53,8 @@ func OneLine(err error) string {
 			parts = append(parts, line)
 		}
 	}
-	return packageNames.ReplaceAllString(strings.Join(parts, ": "), "$1")
+	text := packageNames.ReplaceAllString(strings.Join(parts, ": "), "$1")
+	return urlsecret.Hide(text)
 }
 
 // packageNames matches the prefixes of errors that mean nothing to a user of the command. Prefixes that are ordinary

@@ -7,13 +7,31 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 // InCatalog reports whether a TABLE argument is a name in a catalog.
 func InCatalog(table string) bool { return strings.HasPrefix(table, catalog.Scheme) }
+
+// checkURLs refuses arguments with secrets, because answers and errors repeat them. Those of the program that pause runs
+// are not ours.
+func checkURLs(cmd *cobra.Command) error {
+	args := cmd.Flags().Args()
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 && cmd.Name() == "pause" {
+		args = args[:dash]
+	}
+	for _, arg := range args {
+		if err := urlsecret.Check(arg); err != nil {
+			return UsageError{Err: err}
+		}
+	}
+	return nil
+}
 
 // pathInName is the path in a name such as delta.`/data/events`.
 var pathInName = regexp.MustCompile("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")

@@ -1,0 +1,49 @@
+// Package urlsecret finds passwords and signatures in URLs. Errors, logs and suggested commands repeat the URL of a
+// table or a server, so each parser of such a URL first calls [Check].
+//
+// It works on the text, because a secret with a slash or a percent sign keeps a URL from being parsed.
+package urlsecret
+
+import (
+	"errors"
+	"regexp"
+)
+
+// Err is the error for a URL with a secret. It doesn't repeat the URL.
+var Err = errors.New("a URL can't have a password or a signature, because messages show it: " +
+	"set credentials in the environment")
+
+// secretNames end the names of parameters with secrets: those of signed URLs, and the options of other programs.
+const secretNames = `sig|signature|token|secret|password|key|delegation`
+
+// In each pattern, the two groups are the text before and after the secret.
+var patterns = []*regexp.Regexp{
+	// The colon before a password is one that no port follows. abfss://container@account has none. A single letter
+	// before a slash is a drive.
+	regexp.MustCompile(`(://[^/:?\[\s]*:)(?:\d*|\d+[^\d/?&,\s"]\S*|[^\d/\\?\s"]\S*)(@)`),
+	regexp.MustCompile(`(://[^/:?\[\s]{2,}:)/\S*(@)`),
+	// A bucket has no port, and a secret key may begin with anything. filepath.Join leaves a single slash.
+	regexp.MustCompile(`(?i)(\b(?:s3[an]?|gs|azblob|abfss?|wasbs?):/+[^/:?\s]*:)\S*(@)`),
+	// The addresses of servers may be escaped, or lack their scheme.
+	regexp.MustCompile(`(?i)([?&](?:endpoint|lock_endpoint|namenodes)=)[^&\s]*(@|%40)`),
+	// A signature may have several parameters, so all that follow are secret, too.
+	regexp.MustCompile(`(?i)(:/.*?\?(?:\S*?[&;])??[\w.-]*(?:` + secretNames + `)=)[^\s"']+()`),
+}
+
+// Check returns [Err] if a URL has a secret.
+func Check(url string) error {
+	for _, p := range patterns {
+		if p.MatchString(url) {
+			return Err
+		}
+	}
+	return nil
+}
+
+// Hide replaces the secrets of the URLs in a text.
+func Hide(text string) string {
+	for _, p := range patterns {
+		text = p.ReplaceAllString(text, "${1}xxxxx${2}")
+	}
+	return text
+}
