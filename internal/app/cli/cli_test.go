@@ -121,7 +121,7 @@ func TestQueriesAnswerErrorsInTheirLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, stderr, code := deltaskip(t, "files", eventsTable, "--queries", file)
-	if code != exitDone {
+	if code != exitError || !strings.Contains(stderr, "3 queries failed") {
 		t.Fatal(code, stderr)
 	}
 	var classes []string

@@ -41,7 +41,7 @@ func TestSkippingCorpus(t *testing.T) {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			expected := corpus.SkippingCases(t, file)
 			out, stderr, code := deltaskip(t, "files", filepath.Join(dir, "table"), "--queries", file, "--nan-ordered")
-			if code != exitDone {
+			if anyFailed := strings.Contains(out, `"error":{`); (code == exitDone) == anyFailed {
 				t.Fatalf("exit %d: %s", code, stderr)
 			}
 			dec := json.NewDecoder(strings.NewReader(out))

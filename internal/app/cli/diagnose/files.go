@@ -2,22 +2,18 @@ package diagnose
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-json"
 	"github.com/spf13/cobra"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/app/txnfile"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -47,8 +43,8 @@ If you repeat --where, a file is listed if at least one of the predicates may ma
 --format arrow writes an Arrow IPC stream with one row per file, including skipped files: path,
 size, numRecords, partition values, verdict, and the bounds that the predicates use.
 
---queries answers each line with a JSON object. Check its field "error" first: if a query fails,
-"candidates" is null and any file may match, but the exit code is still 0.`,
+--queries answers each line with a JSON object. If a query fails, its answer has an "error", and
+"candidates" is null: any file may match. The other queries are answered, and the exit code is 1.`,
 		Example: `  deltaskip files ./events --where "id < 50 AND site IN ('a', 'b')"
   deltaskip files ./events --where "id < 50" --where "ts >= TIMESTAMP '2026-01-01'" --format json
   deltaskip files ./events --where "id = 7" --first
@@ -402,166 +398,4 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 		base.NoteAssumptions(w, s.table.assumptions)
 		return nil
 	})
-}
-
-// A Query is a line of a --queries file. An answer is the corresponding line of the output.
-type Query struct {
-	ID        any    `json:"id"`
-	Predicate string `json:"predicate"`
-}
-
-type AnswerJSON struct {
-	ID         any               `json:"id"`
-	Candidates []string          `json:"candidates"` // null when there is an error, and with --count
-	Error      *errorClass       `json:"error"`
-	Count      *int64            `json:"count,omitempty"`    // with --count
-	Verdicts   map[string]string `json:"verdicts,omitempty"` // of every file, with --verdict
-}
-
-type errorClass struct {
-	Class   string `json:"class"`
-	Message string `json:"message"`
-}
-
-// readQueries yields the queries of a file, or of standard input for -. There is one on each line, or all are in one
-// JSON array. It stops at the first error.
-func readQueries(ctx context.Context, name string) iter.Seq2[Query, error] {
-	return func(yield func(Query, error) bool) {
-		in, name, err := base.OpenText(ctx, name)
-		if err != nil {
-			yield(Query{}, err)
-			return
-		}
-		defer in.Close()
-		text := bufio.NewReaderSize(in, 1<<16)
-		n := 0
-		each := func(line []byte) bool {
-			n++
-			if len(bytes.TrimSpace(line)) == 0 {
-				return true
-			}
-			q, err := parseQuery(line)
-			if err != nil {
-				err = fmt.Errorf("%s line %d: not a query: %w", name, n, err)
-			}
-			return yield(q, err) && err == nil
-		}
-		if inArray(text) {
-			var list []json.RawMessage
-			if err := json.NewDecoder(text).Decode(&list); err != nil {
-				yield(Query{}, fmt.Errorf("%s: not a list of queries: %w", name, txnfile.Explain(err)))
-				return
-			}
-			for _, q := range list {
-				if !each(q) {
-					return
-				}
-			}
-			return
-		}
-		for line, err := range base.InputLines(text) {
-			if err != nil {
-				yield(Query{}, fmt.Errorf("%s: %w", name, err))
-				return
-			}
-			if !each(line) {
-				return
-			}
-		}
-	}
-}
-
-// inArray reports whether a text begins with a JSON array. It reads no more than white space.
-func inArray(text *bufio.Reader) bool {
-	for {
-		c, err := text.ReadByte()
-		if err != nil {
-			return false
-		}
-		if !strings.ContainsRune(" \t\r\n", rune(c)) {
-			_ = text.UnreadByte() // right after ReadByte, it doesn't fail
-			return c == '['
-		}
-	}
-}
-
-func parseQuery(line []byte) (q Query, err error) {
-	if err := json.Unmarshal(line, &q); err != nil {
-		return q, txnfile.Explain(err)
-	}
-	other := map[string]string{
-		"where": "predicate", "sql": "predicate", "condition": "predicate", "query": "predicate", "filter": "predicate",
-	}
-	if _, err := txnfile.CheckKeys(line, []string{"id", "predicate"}, other); err != nil {
-		return q, err
-	}
-	if q.Predicate == "" {
-		return q, errors.New("it has no predicate")
-	}
-	return q, nil
-}
-
-func (a *app) answerQueries(ctx context.Context, t *table, f filesFlags) error {
-	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
-		bar := a.Progress(-1, "queries")
-		for q, err := range readQueries(ctx, f.queries) {
-			if err != nil {
-				return err
-			}
-			ans, err := a.answerOne(ctx, t, q.Predicate, f)
-			if err != nil {
-				// As in Spark, a partition predicate may also fail on the values of a partition.
-				class := predicate.ErrorClass(err)
-				if class == "" {
-					return fmt.Errorf("query %v: %w", q.ID, err)
-				}
-				ans = AnswerJSON{Error: &errorClass{Class: class, Message: err.Error()}}
-			}
-			ans.ID = q.ID
-			if err := base.PrintJSON(w, ans); err != nil {
-				return err
-			}
-			_ = bar.Add(1)
-		}
-		return bar.Finish()
-	})
-}
-
-// answerOne answers a query as the flags ask.
-func (a *app) answerOne(ctx context.Context, t *table, sql string, f filesFlags) (AnswerJSON, error) {
-	t.widened = false // by an earlier query
-	t.assumptions = nil
-	read, err := t.bind(sql)
-	if err != nil {
-		return AnswerJSON{}, err
-	}
-	s, err := newSearch(t, []*predicate.Predicate{read}, f)
-	if err != nil {
-		return AnswerJSON{}, err
-	}
-	if f.verbose {
-		a.printPlan(s)
-		defer a.printSteps(s)
-	}
-	switch {
-	case f.count:
-		stats, err := s.count(ctx)
-		return AnswerJSON{Count: new(kept(stats))}, err
-	case f.first:
-		var hit *vectorized.Hit
-		err := s.table.snapshot.WithFallback(ctx, func(snapshot *deltalog.Snapshot) (err error) {
-			hit, _, err = s.program.First(ctx, s.batches(ctx, snapshot, nil))
-			return err
-		})
-		if hit == nil {
-			return AnswerJSON{Candidates: []string{}}, err
-		}
-		return AnswerJSON{Candidates: []string{hit.Path}}, err
-	case f.verdict:
-		out := FilesJSON{Candidates: []string{}}
-		_, err := s.verdicts(ctx, &out)
-		return AnswerJSON{Candidates: out.Candidates, Verdicts: out.Verdicts}, err
-	}
-	paths, _, err := s.candidates(ctx)
-	return AnswerJSON{Candidates: paths}, err
 }
