@@ -26,6 +26,9 @@ type JSONOptions struct {
 	AddColumns bool
 	// CheckName gets the name of each new column or field, if it is not nil. Its error refuses the line.
 	CheckName func(name string) error
+	// CheckZeros gets the column of the schema in which a text such as "00501" is about to become a number, if it is
+	// not nil. Its error refuses the line.
+	CheckZeros func(column arrow.Field) error
 	// IgnoreUnknown drops the values of keys that the schema lacks.
 	IgnoreUnknown bool
 	// IgnoreUnknownNulls drops a key that the schema lacks if its value is null. Such a key makes no column when a
@@ -84,6 +87,7 @@ func (o JSONOptions) forValues() rowbuild.Options {
 	return rowbuild.Options{
 		AddColumns:         o.AddColumns,
 		CheckName:          o.CheckName,
+		CheckZeros:         o.CheckZeros,
 		IgnoreUnknown:      o.IgnoreUnknown,
 		IgnoreUnknownNulls: o.IgnoreUnknownNulls,
 		Zone:               o.Zone,

@@ -316,8 +316,8 @@ func TestCleanNamesFilesAndAsks(t *testing.T) {
 			t.Fatal(err)
 		}
 		makeOld(t, dir)
-		out, stderr, code :=
-			atTerminal(t.Context(), tt.terminal, append([]string{"clean", dir, "--files"}, tt.flags...)...)
+		args := append([]string{"clean", dir, "--files", "--orphans"}, tt.flags...)
+		out, stderr, code := atTerminal(t.Context(), tt.terminal, args...)
 		_, err := os.Stat(orphan)
 		if (err != nil) != tt.deletes || (code == exitDone) != tt.deletes ||
 			!strings.Contains(out+stderr, orphanName+"\n") {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -55,21 +56,6 @@ func TestFlagsWithoutEffectAreNamed(t *testing.T) {
 	s.run("append t a.json --null NA", exitDone, "flags for CSV have no effect")
 }
 
-func TestValuesThatMayBeMeantOtherwise(t *testing.T) {
-	s := newSandbox(t, map[string]string{
-		"a.csv": "id,v\n0,007\n", "b.csv": "id,v\n1,a\n2,b\n00501,c\n", "b.json": `{"v":"01", "id": "00502"}`,
-	})
-	s.quietly("append t a.csv --create")
-	s.run("append t b.csv", exitDone, `line 4 has "00501" for column id`)
-	s.run("append t b.json", exitDone, `"00502" for column id`)
-	const update = "update t --where true --dry-run --set "
-	s.quietly(update + `"v=it's null"`)
-	s.run(update+`"v='x'"`, exitDone, "the text 'x'")
-	s.run(update+"v=upper(v)", exitDone, "not SQL")
-	s.run(update+"v=null", exitDone, "--set-null")
-	s.run(update+"id=007", exitDone, "leading zeros")
-}
-
 // TestAdviceForUnclearTypesWorks runs the command again with the flags of its one message.
 func TestAdviceForUnclearTypesWorks(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": "n,day,price\n1,1/2/2026,\"1,234.5\"\nNA,n/a,-\nnull,3/4/2026,2\n"})
@@ -97,8 +83,10 @@ func TestTextBeforeJSON(t *testing.T) {
 	const text = "[INFO] started\n{\"a\":1}\n"
 	s := newSandbox(t, map[string]string{"a.ndjson": text, "a.txt": text, "csv.json": "a\n1\n"})
 	s.run("append t a.ndjson --create", exitError, "line 1 is not JSON")
-	s.run("append t a.txt --create --dry-run", exitDone, "is read as CSV")
-	s.run("append t csv.json --create", exitDone, "is read as CSV")
+	s.run("append t a.txt --create --dry-run", exitError, "line 1 is not JSON")
+	s.run("append t csv.json --create", exitError, "line 1 is not JSON", "--format csv")
+	s.quietly("append t csv.json --create --format csv")
+	s.has("a 1")
 }
 
 func TestFilesOfUsersStay(t *testing.T) {
@@ -108,10 +96,13 @@ func TestFilesOfUsersStay(t *testing.T) {
 	s.write("t/notes.txt", []byte("keep"))
 	s.write("t/"+orphanName, []byte("x"))
 	makeOld(t, "t")
-	const kept = `"kept":["export.parquet","notes.txt"]`
-	s.run("clean t --files --dry-run --json", exitDone, `"bytes":1,"names":["`+orphanName+`"]`, kept)
-	s.run("vacuum t", exitDone, "are kept", "notes.txt", "deleted 1 file")
-	s.run("clean t --files --yes --json", exitDone, `"data":{"files":0,`, kept)
+	const kept = `"export.parquet","notes.txt"]`
+	s.run("clean t --files --yes --json", exitDone, `"data":{"files":0,`, kept, `"orphans":["`+orphanName+`"]`)
+	s.run("vacuum t --yes", exitDone, "3 foreign files are kept", "--orphans", "deleted 0 files")
+	s.run("clean t --orphans", exitUsage, "add --files")
+	s.run("clean t --files --orphans --dry-run --json", exitDone, `"bytes":1,"names":["`+orphanName+`"]`, kept)
+	s.run("vacuum t --orphans", exitDone, "2 foreign files are kept", "notes.txt", "deleted 1 file")
+	s.run("clean t --files --orphans --yes --json", exitDone, `"data":{"files":0,`, `"foreign":[`+kept)
 }
 
 func TestURLsAndOccupiedDirectories(t *testing.T) {
@@ -123,7 +114,10 @@ func TestURLsAndOccupiedDirectories(t *testing.T) {
 		t.Errorf("the directory has %v", s.files())
 	}
 	s.quietly("gen empty --adds 1")
-	s.run("gen . --adds 1", exitDone, "is not empty", "a.csv")
+	s.run("gen . --adds 1", exitError, "new or empty directory", "a.csv")
+	if _, err := os.Stat("_delta_log"); err == nil {
+		t.Error("the directory has become a table")
+	}
 }
 
 func TestMessagesNameTheCause(t *testing.T) {
@@ -142,20 +136,6 @@ func TestMessagesNameTheCause(t *testing.T) {
 	s.run("log t", exitError, "nested deeper")
 }
 
-func TestMistakesInSetAndWhere(t *testing.T) {
-	s := newSandbox(t, map[string]string{"a.csv": "n,v,Order ID\n1,a,x\n"})
-	s.run("append t a.csv --create", exitDone)
-	const update = "update t --where true --dry-run --set "
-	s.quietly(update + "v=cn=a,dc=b")
-	s.run(update+"v=a,n=3", exitDone, "repeat --set")
-	s.run(update+"n=3,v=a", exitUsage, "repeat --set")
-	s.run(update+"v=n", exitDone, "not the value of that column")
-	s.run(update+"n=n+1", exitUsage, "not SQL")
-	s.run(update+"n=NULL", exitUsage, "--set-null")
-	s.quietly(`delete t --dry-run --where "v IN ('Order ID', 'n')"`)
-	s.run(`delete t --dry-run --where "n = 1 AND lower('Order ID') <> 'x'"`, exitDone, "write `Order ID`")
-}
-
 func TestIndexColumnAndUnclearTypes(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": ",id,n\n0,1,NA\n1,2,5\n", "b.csv": "id,n,x\n1,1,NA\n2,2,5\n"})
 	s.run("append whole a.csv --create --null NA", exitDone, "_c0 bigint")
@@ -169,8 +149,9 @@ func TestIndexColumnAndUnclearTypes(t *testing.T) {
 
 func TestTitleAboveTwoColumns(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": "Sales report\nMay\nid;v\n1;2\n", "b.csv": "# export\nid,v\n1,2\n"})
-	s.run("append t a.csv --create --dry-run", exitDone, "--skip-lines 2")
-	s.run("append t a.csv --create --dry-run --skip-lines 1", exitDone, "--skip-lines 2")
+	s.run("append t a.csv --create --dry-run", exitError, "--skip-lines 2")
+	s.run("append t a.csv --create --dry-run --skip-lines 1", exitError, "--skip-lines 2", "May string")
+	s.run("append t a.csv --create --dry-run --skip-lines 1 --schema 'May string'", exitDone, "2 rows")
 	s.run("append t b.csv --create", exitError, "--skip-lines 1")
 	s.quietly("append t a.csv --create --skip-lines 2")
 	s.has("id,v 1,2")

@@ -37,12 +37,14 @@ func TestCheckpointAndClean(t *testing.T) {
 	if err := os.Chtimes(orphan, old, old); err != nil {
 		t.Fatal(err)
 	}
-	run("data: would delete 1 file,", "clean", dir, "--files", "--dry-run")
+	run("data: would delete 1 file,", "clean", dir, "--files", "--orphans", "--dry-run")
 	makeOld(t, dir)
-	run(orphanName+"\npart-", "clean", dir, "--files", "--dry-run")
-	run("data: would delete 2 files", "clean", dir, "--files", "--dry-run") // the other one was removed from the table
+	run(orphanName+"\npart-", "clean", dir, "--files", "--orphans", "--dry-run")
+	run("data: would delete 2 files", "clean", dir, "--files", "--orphans", "--dry-run")
+	run("data: would delete 1 file,", "clean", dir, "--files", "--dry-run") // the one that was removed from the table
 	run("log: would delete 8 files", "clean", dir, "--dry-run")
-	run(`{"dryRun":false,"log":{"disabled":false,"oldest":4,"files":8,`, "clean", dir, "--files", "--json")
+	run(`{"dryRun":false,"log":{"disabled":false,"oldest":4,"files":8,`,
+		"clean", dir, "--files", "--orphans", "--json")
 	if _, err := os.Stat(orphan); err == nil {
 		t.Error("the file is still there")
 	}
@@ -51,7 +53,7 @@ func TestCheckpointAndClean(t *testing.T) {
 	}
 }
 
-func TestCleanWarnsOfForeignFiles(t *testing.T) {
+func TestCleanNamesForeignFiles(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(eventsTable)); err != nil {
 		t.Fatal(err)
@@ -65,7 +67,7 @@ func TestCleanWarnsOfForeignFiles(t *testing.T) {
 		t.Errorf("the dry run: %s", out)
 	}
 	_, stderr, code := deltaskip(t, "clean", dir, "--files")
-	if code != exitDone || !strings.Contains(stderr, "1 file may not") || !strings.Contains(stderr, "export.csv") {
+	if code != exitDone || !strings.Contains(stderr, "1 foreign file") || !strings.Contains(stderr, "export.csv") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}
 }

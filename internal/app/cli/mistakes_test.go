@@ -75,9 +75,9 @@ func TestVacuumKeepsWhatTheRetentionKeeps(t *testing.T) {
 		s.write(name, nil)
 		age(name, d)
 	}
-	s.run("vacuum t --yes", exitDone, "old=1/", "data: deleted 1 file,")
+	s.run("vacuum t --orphans --yes", exitDone, "old=1/", "data: deleted 1 file,")
 	s.run("alter t --set 'delta.deletedFileRetentionDuration=0 hours'", exitDone)
-	s.run("vacuum t --yes", exitDone, "recent=1/", "data: deleted 1 file,")
+	s.run("vacuum t --orphans --yes", exitDone, "recent=1/", "data: deleted 1 file,")
 	s.run("read t --version 1", exitDone, "ann")
 }
 

@@ -107,7 +107,7 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	}
 	b.texts = make([]string, len(fields))
 	b.nulls = make([]bool, len(fields))
-	o := rowbuild.Options{Zone: d.o.Zone, MaxLineBytes: d.o.MaxLineBytes}
+	o := rowbuild.Options{Zone: d.o.Zone, MaxLineBytes: d.o.MaxLineBytes, CheckZeros: d.o.checkZeros}
 	if b.Writer, err = rowbuild.NewWriter(arrow.NewSchema(fields, nil), o); err != nil {
 		return nil, err
 	}
@@ -160,11 +160,6 @@ func (d *csvDecoder) rewritten(c *csvColumn, f field) (value string, null bool, 
 	return value, false, err
 }
 
-// needsZerosNote reports whether a value is the first of its column to lose leading zeros.
-func (d *csvDecoder) needsZerosNote(c *csvColumn, value string) bool {
-	return hasLeadingZero(value) && isNumber(c.Type) && !d.noted[c.Name]
-}
-
 // addRow adds the current record.
 func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
 	for i, c := range b.columns {
@@ -172,9 +167,6 @@ func (d *csvDecoder) addRow(b *csvBuilder) (err error) {
 		if !c.isText {
 			if b.texts[i], b.nulls[i], err = d.rewritten(c, f); err != nil {
 				return err
-			}
-			if !b.nulls[i] && d.needsZerosNote(c, b.texts[i]) {
-				d.noteOn(c.Name, zerosNote(c.Name, b.texts[i]))
 			}
 			continue
 		}

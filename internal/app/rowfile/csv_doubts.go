@@ -30,8 +30,6 @@ var (
 	slotLike = regexp.MustCompile(`[ T](\d\d?:\d\d)(\pZ?(?i:[ap]m))?-(\d\d?(?::\d\d)?)$`)
 	// westernOffset matches the offsets that time zones west of Greenwich have, without their sign.
 	westernOffset = regexp.MustCompile(`^(?:(?:0\d|1[0-2])(?::00)?|0[2349]:30)$`)
-	// numericOffset matches the end of an instant, unless that is Z or UTC.
-	numericOffset = regexp.MustCompile(`[-+][\d:]+$`)
 	// versionLike matches 1.2.10 and 10.2.10, but not 01.02.10.
 	versionLike = regexp.MustCompile(`^(?:\d[-.]\d\d?|\d\d[-.]\d)[-.]\d\d$`)
 )
@@ -70,13 +68,12 @@ func classifyOffset(text string) kind {
 	if m == nil {
 		return instant
 	}
-	_, spaced := cutForm(text, "0000-00-00 00:00-00:00")
 	start := fmt.Sprintf("%05s", m[1])
 	end := m[3]
 	switch {
 	case !westernOffset.MatchString(end):
 		return dateOrCode
-	case !spaced && isoTime.MatchString(text):
+	case !mayBeSlot(text):
 		return instant
 	case end > start, m[2] != "":
 		return slotOrInstant
@@ -84,12 +81,15 @@ func classifyOffset(text string) kind {
 	return instant
 }
 
-// hasOffsetAfterMinutes reports whether an instant has an offset, but no seconds. Nothing tells 22:00-06:00 from a
-// night shift, so such a column always gets a warning.
-func hasOffsetAfterMinutes(text string) bool {
-	_, afterHour, _ := strings.Cut(text, ":")
-	_, hasSeconds := cutForm(afterHour, "00:00")
-	return !hasSeconds && numericOffset.MatchString(text)
+// mayBeSlot reports whether people write time slots in the form of an instant. They put no T before the time, and no
+// other value of the column can tell the offset of 22:00-06:00 from the end of a night shift.
+func mayBeSlot(text string) bool {
+	_, hasSeconds := cutForm(text[strings.IndexByte(text, ':')+1:], "00:00")
+	if hasSeconds || !slotLike.MatchString(text) { // the first spares most instants the slow pattern
+		return false
+	}
+	_, spaced := cutForm(text, "0000-00-00 00:00-00:00")
+	return spaced || !isoTime.MatchString(text)
 }
 
 // sample keeps the part of a value that settleDoubts or a message needs.
@@ -150,19 +150,19 @@ func (g *guess) recount(from, to kind) {
 	g.examples[to] = cmp.Or(g.examples[to], g.examples[from])
 }
 
-// offsetWarning says that a column of timestamps may hold time slots.
-func (g *guess) offsetWarning(name string) string {
-	return fmt.Sprintf("Warning: column %s is a timestamp, because %s, whose end is read as the offset of a time "+
-		"zone. If it is a time slot, use %s.", name, g.short, schemaFlag(schema.QuoteName(name)+" string"))
+// offsetAdvice is for a column whose values may be instants or time slots.
+func offsetAdvice(name string) string {
+	return "that may be a time slot: if its end is the offset of a time zone, add " +
+		schemaFlag(schema.QuoteName(name)+" timestamp")
 }
 
-// doubtWarning says why a column with values of the kind dateOrCode is text.
-func (g *guess) doubtWarning(name string) string {
+// doubtNote says why a column with values of the kind dateOrCode is text.
+func (g *guess) doubtNote(name string) string {
 	e := g.examples[dateOrCode]
 	other, typeName := "a code", "date"
 	if slotLike.MatchString(e.text) {
 		other, typeName = "a time slot", "timestamp"
 	}
-	return fmt.Sprintf("Warning: column %s is a string, because %s, which may be %s. If it is a %s, use %s.",
+	return fmt.Sprintf("Column %s is a string, because %s, which may be %s. If it is a %s, use %s.",
 		name, e, other, typeName, schemaFlag(schema.QuoteName(name)+" "+typeName))
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // readHeader finds the delimiter and the names of the columns. A name may be empty.
@@ -154,21 +156,15 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 	seen, typed := map[string]bool{}, 0
 	for _, name := range d.header {
 		if !utf8.ValidString(name) || strings.Contains(name, "\x00") {
-			return fmt.Errorf("line %d is not UTF-8: %s", d.line, encodingAdvice)
+			return fmt.Errorf("line %d is not UTF-8: save a workbook as CSV, or %s", d.line, encodingAdvice)
 		}
 		if kind := d.values.classify(name); kind < localNumber {
 			typed++
 		}
 	}
 	matches := countKnown(d.fields, known)
-	if line := d.betterHeader(before.preview(), known, matches, 1); line > 0 && d.o.CSV.SkipLines == 0 {
-		return fmt.Errorf("line %d is not a header, but line %d looks like one: add --skip-lines %d",
-			d.line, line, line-1)
-	}
-	// A title above two columns may also be the name of a single column, so it only gets a note.
-	if line := d.betterHeader(before, known, matches, 0); line > 0 && len(d.header) == 1 {
-		d.o.Note(fmt.Sprintf("%s: line %d is read as the name of the only column. If line %d is the header, "+
-			"use --skip-lines %d.", d.name, d.line, line, line-1))
+	if err := d.checkTitle(before, known, matches); err != nil {
+		return err
 	}
 	if matches == 0 && 2*typed >= len(d.header) && !d.o.CSV.Verbatim && !d.hasSignOfHeader() {
 		return fmt.Errorf("line %d has values, and no header: add --no-header, or --verbatim if they are names",
@@ -184,15 +180,29 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 	return nil
 }
 
-// noteMissingHeader warns if the first line may be a row. That is no error, because years are usual names.
-func (d *csvDecoder) noteMissingHeader(known names) {
+// checkTitle refuses a first record above a better header. matches is the number of its names that are known.
+func (d *csvDecoder) checkTitle(before *splitter, known names, matches int) error {
+	const title = "line %d is not a header, but line %d looks like one: add --skip-lines %d"
+	if line := d.betterHeader(before.preview(), known, matches, 1); line > 0 && d.o.CSV.SkipLines == 0 {
+		return fmt.Errorf(title, d.line, line, line-1)
+	}
+	if line := d.betterHeader(before, known, matches, 0); line > 0 && len(d.header) == 1 {
+		only := schemaFlag(schema.QuoteName(d.header[0]) + " string")
+		return fmt.Errorf(title+", or %s if there is only that column", d.line, line, line-1, only)
+	}
+	return nil
+}
+
+// checkNewNames refuses a header that may be a row, which the new columns would lose.
+func (d *csvDecoder) checkNewNames(known names) error {
 	if d.o.CSV.NoHeader || d.o.CSV.Verbatim || countKnown(d.fields, known) > 0 {
-		return
+		return nil
 	}
 	if sign := d.signOfRow(); sign != "" && !d.hasSignOfHeader() {
-		d.o.Note(fmt.Sprintf("Warning: %s: line %d is read as the header, but %s. If the file has no header, use "+
-			"--no-header with --schema.", d.name, d.line, sign))
+		return fmt.Errorf("line %d may be a row, and no header, because %s: add --no-header with --schema, "+
+			"or --verbatim if it has the names", d.line, sign)
 	}
+	return nil
 }
 
 // signOfRow returns a clause that says why the header looks like a row, or "".

@@ -216,7 +216,7 @@ type guess struct {
 	counts   [kinds]int
 	examples [kinds]example  // the first of each kind
 	samples  [kinds][]string // the first few distinct ones: see sample
-	short    example         // the first instant whose offset follows a time without seconds
+	shift    example         // the first instant that may be a night shift
 	isText   atomic.Bool     // there is enough text, so further values don't count
 }
 
@@ -224,7 +224,9 @@ func (d *csvDecoder) describe(c *columns) error {
 	if err := d.readHeader(c.known); err != nil {
 		return err
 	}
-	d.noteMissingHeader(c.known)
+	if err := d.checkNewNames(c.known); err != nil {
+		return err
+	}
 	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
 	uses := make([]*fielduse.Use, len(d.header))
@@ -306,8 +308,8 @@ func (g *guess) see(text string, values *dialect, d *csvDecoder) {
 		g.examples[k] = example{strings.Clone(text), d.name, d.line}
 	}
 	g.sample(k, text)
-	if (k == instant || k == slotOrInstant) && g.short.text == "" && hasOffsetAfterMinutes(text) {
-		g.short = example{strings.Clone(text), d.name, d.line}
+	if (k == instant || k == slotOrInstant) && g.shift.text == "" && mayBeSlot(text) {
+		g.shift = example{strings.Clone(text), d.name, d.line}
 	}
 	if g.counts[freeText] == enoughText {
 		g.isText.Store(true)
@@ -348,7 +350,7 @@ func addGuesses(guesses, block []*guess) bool {
 			continue
 		}
 		g.values += block[i].values
-		g.short = cmp.Or(g.short, block[i].short)
+		g.shift = cmp.Or(g.shift, block[i].shift)
 		for k, n := range block[i].counts {
 			g.counts[k] = g.counts[k] + n
 			g.examples[k] = cmp.Or(g.examples[k], block[i].examples[k])
@@ -392,8 +394,8 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.only(date):
 		return arrow.FixedWidthTypes.Date32, nil
 	case g.only(instant), g.only(date, localTime, instant) && o.Zone != nil:
-		if g.short.text != "" {
-			o.Note(g.offsetWarning(name))
+		if g.shift.text != "" {
+			return nil, &unclearType{name, g.shift, offsetAdvice(name)}
 		}
 		return arrow.FixedWidthTypes.Timestamp_us, nil
 	case g.only(date, localTime):
@@ -403,7 +405,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.counts[localNumber] > 0 && onlyNumbers:
 		return refuse(localNumber, cmp.Or(o.decimalMarkAdvice(g.examples[localNumber].text), "write plain numbers"))
 	case g.counts[dateOrCode] > 0 && onlyDates:
-		o.Note(g.doubtWarning(name))
+		o.Note(g.doubtNote(name))
 	case g.counts[localDate] > 0 && onlyDates:
 		return refuse(localDate, cmp.Or(o.centuryAdvice(g.examples[localDate].text), "write dates as 2026-01-31"))
 	case g.counts[reversedDate] > 0 && onlyDates && o.CSV.DateOrder != "":

@@ -72,7 +72,7 @@ func (d *csvDecoder) putField(b *csvBuilder, c *csvColumn, f field) bool {
 		return (!d.keepsSpaces(f) || d.noted[spacesNote]) && b.Put(d.textValue(f))
 	}
 	value, null, err := d.rewritten(c, f)
-	return err == nil && (null || !d.needsZerosNote(c, value)) && b.Put(value, null)
+	return err == nil && b.Put(value, null)
 }
 
 // isOrdinary reports whether the next record has values, isn't a row of totals, and needs no note about "".

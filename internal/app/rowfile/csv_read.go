@@ -40,8 +40,8 @@ type csvDecoder struct {
 	dateOrders func() map[spelling]*dateEvidence       // see prepareDateOrders
 	evidence   map[spelling]*dateEvidence              // its result; nil if no date has needed it
 
-	notes     []note          // the first of each topic
-	noted     map[string]bool // their topics
+	notes     []note          // the first with each text
+	noted     map[string]bool // their texts
 	totals    int             // number of rows that look like totals
 	lastTotal int             // line of the last row if it is one of them, or else 0; -1 before the first row
 	seenBytes int64           // about the memory of the values whose types were guessed
@@ -49,9 +49,8 @@ type csvDecoder struct {
 
 // A note is the rest of a sentence about a line.
 type note struct {
-	line  int
-	topic string
-	text  string
+	line int
+	text string
 }
 
 const spacesNote = "has text with spaces around it. They are kept; --trim removes them."
@@ -112,21 +111,18 @@ func (d *csvDecoder) addTotals(rows *csvDecoder, b *block) error {
 }
 
 // note records something about the current line, unless an earlier line had the same.
-func (d *csvDecoder) note(text string) { d.noteOn(text, text) }
-
-// noteOn is like note for texts that vary. It records only the first on a topic.
-func (d *csvDecoder) noteOn(topic, text string) {
-	if !d.noted[topic] {
-		d.noted[topic] = true
-		d.notes = append(d.notes, note{d.line, topic, text})
+func (d *csvDecoder) note(text string) {
+	if !d.noted[text] {
+		d.noted[text] = true
+		d.notes = append(d.notes, note{d.line, text})
 	}
 }
 
 // report passes on the notes of a block that no earlier block had.
 func (d *csvDecoder) report(notes []note) {
 	for _, n := range notes {
-		if !d.noted[n.topic] {
-			d.noted[n.topic] = true
+		if !d.noted[n.text] {
+			d.noted[n.text] = true
 			d.o.Note(fmt.Sprintf("%s: line %d %s", d.name, n.line, n.text))
 		}
 	}

@@ -173,16 +173,42 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 			added = append(added, a)
 		}
 		for _, v := range in.Unused {
-			if !has(v.Column) {
-				in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
-					"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
+			if has(v.Column) {
+				continue
 			}
+			if _, isColumn := known.find(v.Column); isColumn && !in.o.IgnoreExtra {
+				return v.unloaded()
+			}
+			in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
+				"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
 		}
 		arrays := slices.Concat(batch.Columns(), added)
 		whole := array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, batch.NumRows())
 		defer whole.Release()
 		return emit(whole)
 	}
+}
+
+// unloaded is the error for a value that the rows should have, but that lies above the input.
+func (v FolderValue) unloaded() error {
+	return fmt.Errorf("the column %s is only in the names of directories: to load it, give the directory that "+
+		"contains them as FILE; to leave it out, add --ignore-extra", schema.QuoteName(v.Column))
+}
+
+// CheckFolders refuses the columns of a new table if they lose what only the directories above the sources tell apart.
+func (r *Reader) CheckFolders(columns *arrow.Schema) error {
+	loaded := namesOf(columns)
+	seen := map[string]string{} // the text of each column
+	for _, in := range r.inputs {
+		for _, v := range in.Unused {
+			_, isLoaded := loaded.find(v.Column)
+			if other, ok := seen[v.Column]; ok && other != v.Text && !isLoaded && !r.o.IgnoreExtra {
+				return fmt.Errorf("%s: %w", in.Name, v.unloaded())
+			}
+			seen[v.Column] = v.Text
+		}
+	}
+	return nil
 }
 
 // repeat returns an array with n copies of the value, in the type of its column. The caller releases it.

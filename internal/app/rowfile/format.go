@@ -1,13 +1,10 @@
 package rowfile
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -54,73 +51,6 @@ func ByExtension(name string) Format {
 func IsArrowFile(name string) bool {
 	return ByExtension(name) == Arrow && !strings.EqualFold(filepath.Ext(name), ".arrows")
 }
-
-// The first bytes of files.
-const (
-	parquetMagic     = "PAR1"
-	arrowFileMagic   = "ARROW1\x00\x00"
-	arrowStreamMagic = "\xff\xff\xff\xff"
-	gzipMagic        = "\x1f\x8b"
-	zstdMagic        = "\x28\xb5\x2f\xfd"
-)
-
-func begins(head []byte, magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
-
-// textOf returns the start of a text without byte order marks, leading white space, and the zeros of UTF-16.
-func textOf(head []byte) []byte {
-	return bytes.TrimLeft(bytes.ReplaceAll(head, []byte{0}, nil), "\ufeff\xff\xfe \t\r\n")
-}
-
-// namedJSON reports whether the name of a file, which may be compressed, stands for JSON.
-func namedJSON(name string) bool {
-	return ByExtension(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst")) == JSONL
-}
-
-var (
-	arrayOfObjects = regexp.MustCompile(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
-	laterObject    = regexp.MustCompile(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
-	// webPage matches the usual beginnings of HTML and XML, but not a header such as <title>,<year> or <Error Code>,n.
-	webPage = regexp.MustCompile(`^(?i)<(?:!doctype|!--|\?xml|\?php|` +
-		`(?:html|head|body|title|meta|link|style|script|div|table|center|h[1-6]|br|pre|p|a|error|errorresponse)` +
-		`(?:\s[^>]*|/)?(?:> *[^ ,;|\t]|>?$))`)
-)
-
-// detect returns the format of input that begins with head. Any text would pass for CSV of one column, so it
-// rejects what failed downloads leave. The name only keeps a malformed file from being read as CSV.
-func detect(head []byte, name string) (Format, error) {
-	text := textOf(head)
-	switch {
-	case begins(head, parquetMagic) && bytes.ContainsAny(head, "\x00\x15"): // Thrift follows, and no name of a column
-		return Parquet, nil
-	case begins(head, arrowFileMagic), begins(head, arrowStreamMagic):
-		return Arrow, nil
-	case begins(head, "PK\x03\x04"), begins(head, "\xd0\xcf\x11\xe0"):
-		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
-	case begins(text, "{"), arrayOfObjects.Match(text):
-		return JSONL, nil
-	case webPage.Match(text):
-		return "", errors.New("it is HTML or XML, perhaps the error page of a download: get the file again, " +
-			"or add --format csv if it is CSV")
-	case begins(text, "version https://git-lfs."):
-		return "", errors.New("it is only a pointer of Git LFS: get the file with git lfs pull")
-	case ByExtension(name).Binary() && !bytes.ContainsAny(text, delimiters):
-		return "", fmt.Errorf("it begins with %.40q, and not like the format %s: get the file again, "+
-			"or add --format csv if it is CSV", text, ByExtension(name))
-	case begins(text, "```"):
-		return "", errors.New("line 1 is a Markdown code fence: remove the lines with ```")
-	case namedJSON(name) && laterObject.Match(text):
-		return "", errors.New("line 1 is not JSON: remove the text before the first object")
-	case namedJSON(name) && begins(text, "["):
-		return JSONL, nil
-	case tableRule.Match(head):
-		return "", errors.New("it is a table for people: add --format arrow to the deltaskip read that wrote it, " +
-			"or --format csv here if it is CSV")
-	}
-	return CSV, nil
-}
-
-// tableRule matches the line below the header of the format [Table].
-var tableRule = regexp.MustCompile(`^[^\n]*\n─[─ ]*\r?(?:\n|.?.?$)`)
 
 // WriteOptions control how rows are written. The zero value works.
 type WriteOptions struct {

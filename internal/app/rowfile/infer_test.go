@@ -14,7 +14,8 @@ func TestInferenceInventsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const unlikely = "Warning: column v is a string"
+	const unlikely = "Column v is a string"
+	const slotOrOffset = "if its end is the offset of a time zone"
 	from1950 := CSVOptions{FirstYear: 1950}
 	for _, tt := range []struct {
 		name, text string
@@ -44,9 +45,9 @@ func TestInferenceInventsNothing(t *testing.T) {
 		{name: "empty margin", text: ",a\n,1\n", want: `{"a":1}`},
 		{name: "clear but for its order", text: "v\n1/2/2026\n1/2/2999\n", want: "--date-order"},
 		{name: "distant time of day", text: "v\n1/1/1601 12:00:00 AM\n", want: "1601-01-01T00:00:00"},
-		{name: "offset before the time", text: "v\n1/31/2026 14:30-05:00\n", want: "2026-01-31T19:30:00"},
+		{name: "offset before the time", text: "v\n1/31/2026 14:30-05:00\n", want: slotOrOffset},
 		{name: "offset without a colon", text: "v\n1/31/2026 4:30-0500\n", want: "2026-01-31T09:30:00"},
-		{name: "one clear offset", text: "v\n1/31/2026 4:30-05:00\n1/31/2026 9:00-05:00\n", want: "31T09:30:00"},
+		{name: "one clear offset", text: "v\n1/31/2026 4:30-05:00\n1/31/2026 9:00-05:00\n", want: slotOrOffset},
 		{name: "slot in the evening", text: "v\n1/31/2026 9:00 PM-10:00\n", want: unlikely},
 		{name: "slot over noon", text: "v\n1/31/2026 11:00-1:00\n", want: unlikely},
 		{name: "slot beside a date", text: "v\n1/31/2026\n1/31/2026 10:00-11:00\n", want: unlikely},
@@ -54,7 +55,13 @@ func TestInferenceInventsNothing(t *testing.T) {
 		{name: "date as a name", text: "a,b,1/2/2026\nc,d,1/31/2026\n", want: "--no-header"},
 		{name: "row with a gap", text: "a,b,\nc,d,e\n", want: "--no-header"},
 		{name: "row with a value twice", text: "a,a\nc,d\n", want: "--no-header"},
-		{name: "years as names", text: "a,b,2020\nc,d,1\n", want: `"2020":1}`},
+		{name: "years as names", text: "a,b,2020\nc,d,1\n", o: CSVOptions{Verbatim: true}, want: `"2020":1}`},
+		{name: "title above two columns", text: "Sales\na;b\nx;y\n", want: "--skip-lines 1, or --schema"},
+		{name: "second title", text: "Shop\nSales\na;b\nx;y\n", o: CSVOptions{SkipLines: 1}, want: "--skip-lines 2"},
+		{name: "banner above JSON", text: "Exporting\n{\"a\":1}\n", want: "line 1 is not JSON"},
+		{name: "code fence", text: "```csv\na,b\n1,2\n```\n", want: "--skip-lines 1"},
+		{name: "old workbook", text: "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\x00", want: "save a workbook as CSV"},
+		{name: "name like the start of a bitmap", text: "BMI,age\n21.5,40\n", want: `{"BMI":21.5,"age":40}`},
 		{name: "name like a tag with attributes", text: "<Error Code>,n\nx,1\n", want: `:1}`},
 		{name: "year first", text: "v\n5100.3.4\n", want: unlikely},
 		{name: "despite an order", text: "v\n5.1.2600\n", o: CSVOptions{DateOrder: dayFirst}, want: unlikely},
@@ -62,7 +69,7 @@ func TestInferenceInventsNothing(t *testing.T) {
 		{name: "ISO slot", text: "v\n2026-01-31 08:15-09:45\n", want: unlikely},
 		{name: "short hour", text: "v\n2026-01-31 8:15-09:45\n", want: unlikely},
 		{name: "shifts", text: "v\n2026-01-30 22:00-06:00\n2026-01-31 06:00-14:00\n", want: unlikely},
-		{name: "minutes", text: "v\n2026-01-31 04:00-05:00\n2026-01-31 06:00-05:00\n", want: "31T09:00:00"},
+		{name: "minutes", text: "v\n2026-01-31 04:00-05:00\n2026-01-31 06:00-05:00\n", want: slotOrOffset},
 		{name: "ISO offset", text: "v\n2026-01-31T04:00-05:00\n", want: "31T09:00:00"},
 		{name: "warning of PHP", text: "<br />\n<b>Warning</b>: no database\n", want: "HTML"},
 		{name: "offset", text: "v\n1/31/2026 8:15:00 -05:00\n", want: "2026-01-31T13:15:00"},
@@ -95,14 +102,14 @@ func TestInferenceInventsNothing(t *testing.T) {
 	}
 }
 
-func TestWarningOfAnOffsetAfterMinutes(t *testing.T) {
+func TestNightShiftNeedsAType(t *testing.T) {
 	many := strings.Repeat("2026-01-31T04:00:00Z\n", 100_000) // several blocks
 	for values, want := range map[string]bool{
 		"30.01.2026 23:00-07:00\n31.01.2026 23:00-07:00": true,
-		"2026-01-31T04:00-05:00":                         true,
-		"2026-01-31 22:00 -06:00":                        true,
-		"2026-01-31 22:00+02":                            true,
-		"1/31/2026 4:30-0500":                            true,
+		"2026-01-31T04:00-05:00":                         false,
+		"2026-01-31 22:00 -06:00":                        false,
+		"2026-01-31 22:00+02":                            false,
+		"1/31/2026 4:30-0500":                            false,
 		many + "2026-01-31 22:00-06:00":                  true,
 		"2026-01-31 22:00:00-06:00":                      false,
 		"1/31/2026 8:15:00 -05:00":                       false,
@@ -111,16 +118,17 @@ func TestWarningOfAnOffsetAfterMinutes(t *testing.T) {
 	} {
 		var notes string
 		s, err := pipes(t, Options{}, &notes, "v\n"+values+"\n").Columns(t.Context(), nil)
-		if err != nil || s.Field(0).Type.Name() != "timestamp" {
-			t.Fatalf("%.60q: got %v, %v", values, s, err)
-		}
-		if got := strings.Contains(notes, "--schema "+shellword.Quote("v string")); got != want {
-			t.Errorf("%.60q: the notes are %q", values, notes)
+		if want {
+			if err == nil || !strings.Contains(err.Error(), "--schema "+shellword.Quote("v timestamp")) {
+				t.Errorf("%.60q: got %v, %v", values, s, err)
+			}
+		} else if err != nil || s.Field(0).Type.Name() != "timestamp" || notes != "" {
+			t.Errorf("%.60q: got %v, %v, and the notes %q", values, s, err, notes)
 		}
 	}
 }
 
-func TestWarningOfAMissingHeader(t *testing.T) {
+func TestHeaderThatMayBeARowIsRefused(t *testing.T) {
 	for text, want := range map[string]bool{
 		"kind,mean,50%\nx,1.5,2\n":         false,
 		"day,site,2020\n2026-01-31,x,2":    false,
@@ -139,7 +147,8 @@ func TestWarningOfAMissingHeader(t *testing.T) {
 	} {
 		var notes string
 		r := pipes(t, Options{CSV: CSVOptions{Null: []string{"none given"}}}, &notes, text)
-		if _, err := r.Columns(t.Context(), nil); err != nil || strings.Contains(notes, "--no-header") != want {
+		_, err := r.Columns(t.Context(), nil)
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "--no-header") || notes != "" {
 			t.Errorf("%q: %v, %q", text, err, notes)
 		}
 	}

@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
@@ -28,7 +30,7 @@ type Source struct {
 	Format Format
 	// Folders has the values that the folders above a file give to all its rows. The file's own columns come first.
 	Folders []FolderValue
-	// Unused has such values that are not meant to be loaded. A note names those that the file lacks.
+	// Unused has such values that are not loaded. It is an error if the rows need one, and the file lacks it.
 	Unused []FolderValue
 }
 
@@ -45,6 +47,9 @@ type content struct {
 	*bufio.Reader
 	whole *io.SectionReader // the same bytes; nil for a pipe
 }
+
+// buffered saves system calls, because the decoder of text asks for only 4 KiB at a time.
+func buffered(r io.Reader) *bufio.Reader { return bufio.NewReaderSize(r, 64<<10) }
 
 // headBytes is how much of an input decides its format.
 const headBytes = 512
@@ -75,14 +80,12 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	case len(head) == 0:
 		return errEmpty
 	}
+	text, _, _ := transform.Bytes(in.toUTF8(), head) // these decoders replace what they can't read
+	text = bytes.TrimSpace(text)
 	format := cmp.Or(in.o.Format, in.Format)
 	if format == "" {
-		if format, err = detect(head, in.Name); err != nil {
+		if format, err = detect(head, text, in.Name); err != nil {
 			return err
-		}
-		if format == CSV && (namedJSON(in.Name) || laterObject.Match(textOf(head))) {
-			in.o.Note(in.Name + " is read as CSV, because line 1 is not JSON. If it has JSON, remove the text before " +
-				"the first object.")
 		}
 	}
 	if format != CSV && !reflect.ValueOf(in.o.CSV).IsZero() {
@@ -116,14 +119,14 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	defer mem.Close()
 	o.Allocator = mem
 	if format == JSONL {
-		d := &jsonDecoder{reading: pass, name: in.Name, o: &o, isArray: begins(textOf(head), "[")}
-		d.in = in.text(c)
+		d := &jsonDecoder{reading: pass, name: in.Name, o: &o, isArray: begins(text, "[")}
+		d.in = transform.NewReader(c.Reader, in.toUTF8())
 		if d.isArray {
 			d.in = newArrayReader(d.in, o.MaxLineBytes)
 		}
 		return cutOff(use(d))
 	}
-	d := newCSVDecoder(pass, in.text(c), in.Name, &o)
+	d := newCSVDecoder(pass, transform.NewReader(c.Reader, in.toUTF8()), in.Name, &o)
 	if !pass.isPipe {
 		d.readAgain = func(use func(*csvDecoder) error) error { return in.readCSVQuietly(ctx, use) }
 	}
@@ -154,7 +157,7 @@ func cutOff(err error) error {
 func (in *input) open(ctx context.Context, keep bool) (c content, done func(), err error) {
 	if in.spool != nil {
 		at := &watched{ctx: ctx, ReaderAt: in.spool, progress: in.o.Progress}
-		return content{Reader: bufio.NewReader(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
+		return content{Reader: buffered(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
 	}
 	source, err := in.Open(ctx)
 	if err != nil {
@@ -169,7 +172,7 @@ func (in *input) open(ctx context.Context, keep bool) (c content, done func(), e
 	}
 	if !keep {
 		pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
-		return content{Reader: bufio.NewReaderSize(pipe, chunkBytes)}, done, nil
+		return content{Reader: buffered(pipe)}, done, nil
 	}
 	if in.spool, err = newSpool(source); err != nil {
 		return c, nil, err
@@ -184,21 +187,21 @@ func fileContent(ctx context.Context, f *os.File, progress func(int)) (content, 
 	}
 	at := &watched{ctx: ctx, ReaderAt: f, progress: progress}
 	whole := io.NewSectionReader(at, 0, info.Size())
-	return content{bufio.NewReader(whole), whole}, nil
+	return content{buffered(whole), whole}, nil
 }
 
 // unpack decompresses gzip and zstd. The caller calls done.
 func (c content) unpack() (_ content, done func(), err error) {
 	var plain io.Reader
 	done = func() {}
-	switch head, err := c.Peek(len(zstdMagic)); {
+	switch head, err := c.Peek(zstdMagicBytes); {
 	case err != nil && err != io.EOF:
 		return c, nil, err
 	case begins(head, gzipMagic):
 		if plain, err = gzip.NewReader(c.Reader); err != nil {
 			return c, nil, cutOff(err)
 		}
-	case begins(head, zstdMagic):
+	case isZstd(head):
 		d, err := zstd.NewReader(c.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return c, nil, err
@@ -210,16 +213,16 @@ func (c content) unpack() (_ content, done func(), err error) {
 	return content{Reader: bufio.NewReader(plain)}, done, nil
 }
 
-// text returns the content as UTF-8, without a byte order mark.
-func (in *input) text(c content) io.Reader {
-	var fallback transform.Transformer = transform.Nop
-	head, _ := c.Peek(1)
-	if in.o.Encoding != nil {
-		fallback = in.o.Encoding.NewDecoder()
-	} else if head[0] < 0xef { // no byte order mark
-		return c.Reader
-	}
-	return transform.NewReader(c.Reader, unicode.BOMOverride(fallback))
+const zstdMagicBytes = 4
+
+// isZstd reports whether a magic number is that of a frame of zstd. pzstd begins with a skippable one.
+func isZstd(magic []byte) bool {
+	return len(magic) == zstdMagicBytes && !errors.Is(new(zstd.Header).Decode(magic), zstd.ErrMagicMismatch)
+}
+
+// toUTF8 returns the decoder of the input's text. It removes a byte order mark.
+func (in *input) toUTF8() transform.Transformer {
+	return unicode.BOMOverride(cmp.Or(in.o.Encoding, encoding.Nop).NewDecoder())
 }
 
 // watched reports the progress of reading, and stops it when its context ends. It has one of the two readers.

@@ -33,7 +33,7 @@ type jsonDecoder struct {
 func (o *Options) records() records.JSONOptions {
 	return records.JSONOptions{
 		Zone: o.Zone, MaxLineBytes: o.MaxLineBytes, MaxColumns: o.MaxColumns,
-		BatchRows: batchRows, Allocator: o.Allocator,
+		BatchRows: batchRows, Allocator: o.Allocator, CheckZeros: o.checkZeros,
 	}
 }
 
@@ -94,26 +94,11 @@ func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.
 	}
 	builders := sync.Pool{New: func() any { b, _ := records.NewJSONBuilder(s, o); return b }} // it has succeeded once
 	builders.Put(first)
-	known := namesOf(s)
-	noted := map[string]bool{} // columns
 	var parse func(*block) part
 	parse = func(from *block) (p part) {
 		b := builders.Get().(*records.JSONBuilder)
-		text := from.text
 		err := addLines(b, from)
-		var padded []paddedNumber
-		if err == nil {
-			padded = findPadded(text[:len(text)-len(from.text)], known)
-		}
-		p.settle = func() error {
-			for _, v := range padded {
-				if !noted[v.column] {
-					noted[v.column] = true
-					d.o.Note(d.name + " " + zerosNote(v.column, v.text))
-				}
-			}
-			return d.explain(err)
-		}
+		p.settle = func() error { return d.explain(err) }
 		if err != nil {
 			return p
 		}

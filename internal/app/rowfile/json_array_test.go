@@ -54,13 +54,5 @@ func FuzzJSONArray(f *testing.F) {
 		if valid != wantValid || valid && !bytes.Equal(lines, want.Bytes()) {
 			t.Errorf("got %q, %v, want %q, valid: %t", lines, err, &want, wantValid)
 		}
-		if !valid {
-			return
-		}
-		for _, v := range findPadded(string(lines), namesOf(schemaOf(t, "a int"))) {
-			if !hasLeadingZero(v.text) {
-				t.Errorf("%q is no padded number", v.text)
-			}
-		}
 	})
 }

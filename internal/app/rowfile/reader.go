@@ -29,6 +29,7 @@ type Options struct {
 	Zone     *time.Location    // of local times in columns of instants; nil means that they are an error
 	Encoding encoding.Encoding // of text without a byte order mark; nil means UTF-8
 	CSV      CSVOptions
+	Declared []arrow.Field // the columns whose types the user has given
 
 	MaxLineBytes  int   // of a row of text; 0 means 16 MiB
 	MaxBatchBytes int64 // of a record batch in Arrow's formats; 0 means 1 GiB
@@ -137,7 +138,6 @@ func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
 		for _, in := range r.inputs {
 			in.rows = 0
 		}
-		r.notePaddedFolders(namesOf(s))
 		for _, in := range r.inputs {
 			emit := func(batch arrow.RecordBatch) error {
 				r.last = batch.NumRows()

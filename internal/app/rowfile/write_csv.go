@@ -1,6 +1,7 @@
 package rowfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -50,7 +51,8 @@ func writeCSV(out io.Writer, s *arrow.Schema, rows Stream, o WriteOptions) error
 			w.text = append(w.text, ',')
 		}
 		// The first bytes must not look like another format, or like the line that gives the delimiter.
-		format, _ := detect([]byte(f.Name), "")
+		head := []byte(f.Name)
+		format, _ := detect(head, bytes.TrimSpace(head), "")
 		odd := format != CSV || strings.HasPrefix(f.Name, "sep=") || strings.HasPrefix(f.Name, "\ufeff")
 		w.appendField(f.Name, odd, true)
 	}

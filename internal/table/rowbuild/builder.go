@@ -14,6 +14,7 @@ import (
 type Options struct {
 	AddColumns         bool
 	CheckName          func(name string) error
+	CheckZeros         func(column arrow.Field) error
 	IgnoreUnknown      bool
 	IgnoreUnknownNulls bool
 	Zone               *time.Location
@@ -45,6 +46,7 @@ type Builder struct {
 func NewBuilder(fields []*schema.Field, o Options) *Builder {
 	p := &Builder{Options: o, Root: newRoot(fields)}
 	for _, c := range p.Root.Children {
+		c.setOutermost(c)
 		if m := c.Field.Metadata; m.FindKey("delta.generationExpression") >= 0 || m.FindKey("CURRENT_DEFAULT") >= 0 {
 			p.computed = append(p.computed, computedColumn{Column: c})
 		}

@@ -34,13 +34,14 @@ type Column struct {
 	lostInteger int64       // an integer that was dropped while the type was open, and that a double would change; or 0
 	key         string      // the name as JSON usually has it: "name":
 
-	Len      int
-	nulls    []span  // ascending
-	Data     []byte  // a boolean takes a byte
-	Offsets  []int32 // n+1 positions in data or in the children, for text, lists and maps
-	Children []*Column
-	byName   map[string]int // positions of the children of a struct, by their names in lower case
-	required []*Column      // the children of a struct that refuse NULL
+	Len       int
+	nulls     []span  // ascending
+	Data      []byte  // a boolean takes a byte
+	Offsets   []int32 // n+1 positions in data or in the children, for text, lists and maps
+	Children  []*Column
+	outermost *Column        // the column of the schema that this one is, or lies in; nil if it is inferred
+	byName    map[string]int // positions of the children of a struct, by their names in lower case
+	required  []*Column      // the children of a struct that refuse NULL
 }
 
 // A span has the positions from from up to, but not including, to.
@@ -95,6 +96,13 @@ func newColumn(f *schema.Field, inList bool) *Column {
 		c.Children = []*Column{newColumn(key, true), newColumn(value, true)}
 	}
 	return c
+}
+
+func (c *Column) setOutermost(outermost *Column) {
+	c.outermost = outermost
+	for _, child := range c.Children {
+		child.setOutermost(outermost)
+	}
 }
 
 // setType gives a type to a column that has only NULLs. It adds no children.

@@ -54,6 +54,9 @@ func (p *Builder) text(c *Column, text []byte) *Fault {
 	case IsInteger(kind) && len(text) > 4 && len(text) <= 8 && text[0] != '0' && bytes.HasSuffix(text, []byte(".000")):
 		return Faultf("%s is ambiguous, because the point may separate thousands: write only digits", Shown(text))
 	case IsNumber(kind):
+		if f := p.checkZeros(c, text); f != nil {
+			return f
+		}
 		return c.AppendNumber(text)
 	case kind == schema.Binary:
 		encoding := Base64Padded
@@ -72,6 +75,20 @@ func (p *Builder) text(c *Column, text []byte) *Fault {
 		c.appendBits(0)
 	default:
 		return c.mismatch("the string " + Shown(text))
+	}
+	return nil
+}
+
+// hasLeadingZero reports whether a text begins like a postal code, such as 00501.
+func hasLeadingZero(text []byte) bool { return len(text) > 1 && text[0] == '0' && text[1]-'0' <= 9 }
+
+// checkZeros asks the caller about a text that may be a padded number or a code.
+func (p *Builder) checkZeros(c *Column, text []byte) *Fault {
+	if !hasLeadingZero(text) || p.Options.CheckZeros == nil || c.outermost == nil {
+		return nil
+	}
+	if err := p.Options.CheckZeros(c.outermost.Field); err != nil {
+		return Faultf("%s would lose its leading zeros: %v", Shown(text), err)
 	}
 	return nil
 }

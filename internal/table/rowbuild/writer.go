@@ -57,8 +57,7 @@ func (w *Writer) PutPlain(text string, count int, delimiter, end byte) (values, 
 			c.appendNull()
 			values, length = values+1, length+1
 			continue
-		case s[length] == '0' && IsNumber(kind) && length+1 < len(s) && s[length+1]-'0' <= 9:
-			// The caller warns of leading zeros.
+		case hasLeadingZero(s[length:]) && IsNumber(kind): // Put checks it
 		case IsInteger(kind):
 			next = c.plainInteger(s, length, after)
 		case kind == schema.String:

@@ -70,7 +70,9 @@ checkpoint. The same flags always give the same bytes.`,
 			if err != nil {
 				return base.Usagef("%s: %v", args[0], err)
 			}
-			a.warnIfOccupied(cmd.Context(), dir)
+			if err := a.checkVacant(cmd.Context(), dir); err != nil {
+				return err
+			}
 			a.Changed = "the log in " + args[0] + " is incomplete"
 			bar := a.Progress(int64(w.Adds), "adds")
 			progress := func(adds int) { _ = bar.Set(adds) }
@@ -113,17 +115,18 @@ checkpoint. The same flags always give the same bytes.`,
 	return cmd
 }
 
-// warnIfOccupied warns if a directory that is about to get a log has other files. Errors are left to the writer.
-func (a *app) warnIfOccupied(ctx context.Context, dir string) {
+// checkVacant refuses a directory that has other files. Errors of the store are left to the writer.
+func (a *app) checkVacant(ctx context.Context, dir string) error {
 	store, log, err := a.OpenLog(ctx, dir)
 	if err != nil {
-		return
+		return nil
 	}
 	defer store.Close()
 	if name, _ := maintenance.FirstFile(ctx, log); name != "" {
-		a.Note(fmt.Sprintf("Warning: %s is not empty. The log makes it a table, from which VACUUM would delete other "+
-			"files such as %q. Move them, or use a new directory.", dir, name))
+		return fmt.Errorf("%s has files such as %q, which VACUUM would delete from a table's directory: "+
+			"give a new or empty directory", dir, name)
 	}
+	return nil
 }
 
 func genCheckpoint(ctx context.Context, dir string, w workload.Workload, f genFlags, progress func(adds int)) error {

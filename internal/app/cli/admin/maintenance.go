@@ -91,10 +91,10 @@ type dataJSON struct {
 	Files int64    `json:"files"`
 	Bytes int64    `json:"bytes"`
 	Names []string `json:"names,omitempty"`
-	// Foreign are those of Names and Kept that may belong to something other than the table.
+	// Foreign are the unused files that may belong to something other than the table. They stay.
 	Foreign []string `json:"foreign,omitempty"`
-	// Kept are unused files that no Delta writer would make. They stay.
-	Kept []string `json:"kept,omitempty"`
+	// Orphans are those of Foreign that --orphans would delete.
+	Orphans []string `json:"orphans,omitempty"`
 
 	Waiting   int        `json:"waiting,omitempty"`   // files that were removed from the table, and stay for some time
 	WaitUntil *time.Time `json:"waitUntil,omitempty"` // when clean can delete them
@@ -103,7 +103,7 @@ type dataJSON struct {
 // cleanFlags are the flags of deltaskip clean.
 type cleanFlags struct {
 	base.Writing
-	files bool
+	files, orphans bool
 }
 
 func (a *app) cleanCommand() *cobra.Command {
@@ -117,18 +117,22 @@ delta.logRetentionDuration (30 days if it isn't set). All later versions can sti
 needs a checkpoint of that age for this: see deltaskip checkpoint.
 
 With --files it also deletes data files that the table no longer needs, as VACUUM does: files that
-were removed from the table, and files that were never committed, once they are older than
+were removed from the table, and files that deltaskip never committed, once they are older than
 delta.deletedFileRetentionDuration (a week if it isn't set). Older versions of the table then can't
 be queried any more. It names these files. On a terminal it asks first, unless you add --yes.
 
-Unlike VACUUM, it keeps the files that no Delta writer would make, such as report.docx or
-export.parquet, and names them.`,
+Unlike VACUUM, it keeps the files that may belong to something else, and names them. What
+another engine has left behind looks like an export by that engine, so only --orphans deletes it.
+Files that no Delta writer would make, such as report.docx or export.parquet, always stay.`,
 		Example: `  deltaskip clean ./events --files --dry-run
   deltaskip clean ./events`,
 		Args: base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.DryRun && f.Yes {
 				return base.ErrDryRunAndYes
+			}
+			if f.orphans && !f.files {
+				return base.Usagef("--orphans is about data files: add --files")
 			}
 			store, log, err := a.OpenLog(cmd.Context(), args[0])
 			if err != nil {
@@ -158,6 +162,8 @@ export.parquet, and names them.`,
 	}
 	f.AddTo(cmd.Flags())
 	cmd.Flags().BoolVar(&f.files, "files", false, "also delete unused data files")
+	cmd.Flags().BoolVar(&f.orphans, "orphans", false,
+		"with --files: also delete unknown files with the names that Delta writers choose, as VACUUM does")
 	return cmd
 }
 
@@ -170,9 +176,14 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 			return nil, err
 		}
 		a.Warn(unused.Warning)
-		out.Data = newDataJSON(unused)
+		var spared []string
+		if !f.orphans {
+			spared = unused.Foreign
+			unused.SpareForeign()
+		}
+		out.Data = newDataJSON(unused, spared)
 	}
-	if !f.DryRun && !a.WantsJSON() { // otherwise the answer has the warning
+	if !f.DryRun && !a.WantsJSON() { // otherwise the answer has them
 		a.Notes(out.Data.printForeign)
 	}
 	if len(unused.Files) > 0 && !f.DryRun && !f.Yes && a.Answers != nil {
@@ -212,17 +223,12 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 	return out, err
 }
 
-func inSorted(names []string, name string) bool {
-	_, found := slices.BinarySearch(names, name)
-	return found
-}
-
-func newDataJSON(unused *maintenance.Unused) dataJSON {
-	out := dataJSON{Files: int64(len(unused.Files)), Foreign: slices.Clone(unused.Foreign)}
+// newDataJSON describes unused files. spared are the names that were taken off their list.
+func newDataJSON(unused *maintenance.Unused, spared []string) dataJSON {
+	out := dataJSON{Files: int64(len(unused.Files)), Foreign: slices.Clone(spared), Orphans: spared}
 	for _, e := range unused.Kept {
-		out.Kept = append(out.Kept, e.Name)
+		out.Foreign = append(out.Foreign, e.Name)
 	}
-	out.Foreign = append(out.Foreign, out.Kept...)
 	slices.Sort(out.Foreign)
 	for _, e := range unused.Files {
 		out.Names = append(out.Names, e.Name)
@@ -268,21 +274,16 @@ func printNames(w *bufio.Writer, names []string, limit int) {
 }
 
 func (d *dataJSON) printForeign(w *bufio.Writer) {
-	if len(d.Kept) > 0 {
-		base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No Delta writer makes such files, so "+
-			"they are kept. Another engine's VACUUM deletes them:",
-			base.Count(len(d.Kept), "file may", "files may")))
-		printNames(w, d.Kept, shownNames)
-		fmt.Fprintln(w)
-	}
-	deleted := slices.DeleteFunc(slices.Clone(d.Foreign), func(name string) bool { return inSorted(d.Kept, name) })
-	if len(deleted) == 0 {
+	if len(d.Foreign) == 0 {
 		return
 	}
-	base.Wrap(w, 0, 0, fmt.Sprintf("Warning: %s not belong to this table. No recent version had them, and they have "+
-		"the names of another Delta writer's files. Like VACUUM, clean --files deletes them:",
-		base.Count(len(deleted), "file may", "files may")))
-	printNames(w, deleted, shownNames)
+	base.Wrap(w, 0, 0, fmt.Sprintf("%s kept, because no recent version of this table had them. Another engine's "+
+		"VACUUM deletes them:", base.Count(len(d.Foreign), "foreign file is", "foreign files are")))
+	printNames(w, d.Foreign, shownNames)
+	if len(d.Orphans) > 0 {
+		base.Wrap(w, 0, 0, fmt.Sprintf("%s named like the files of a Delta writer. Unless they are exports or "+
+			"copies, add --orphans to delete them.", base.Count(len(d.Orphans), "of them is", "of them are")))
+	}
 	fmt.Fprintln(w)
 }
 

@@ -151,14 +151,16 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 var aliasOps = bridge.Of[bridge.Aliases[schema.Table]]()
 
 // checkCertain checks the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
-// gave none.
+// gave none, and one that has the name of a column as a text.
 func (a *app) checkCertain(c *condition) error {
-	a.warnOfQuotedNames(c.Expr, c.table)
 	bound, err := c.bind()
-	if err == nil && a.Zone == "" && bound.NeedsZone() {
-		err = base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)
+	if err != nil {
+		return err
 	}
-	return err
+	if a.Zone == "" && bound.NeedsZone() {
+		return base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)
+	}
+	return checkQuotedNames(c.Expr, c.table)
 }
 
 // tryDelete is the dry run. It reads all that the real run would read.

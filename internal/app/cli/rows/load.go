@@ -45,7 +45,8 @@ func (f *loadFlags) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&f.create, "create", false, "create the table if there is none, with the columns of the input")
 	flags.BoolVar(&f.addColumns, "add-columns", false, "add the columns that the table lacks")
 	flags.StringVar(&f.schema, "schema", "",
-		"types of new `COLUMNS`, such as 'zip string, price decimal(9,2)'; the values decide the others")
+		"types of new `COLUMNS`, such as 'zip string, price decimal(9,2)'; the values decide the others. "+
+			"Only a column of numbers that is named here takes text such as 007")
 	flags.Var(base.NameList{Names: &f.definition.PartitionBy}, "partition-by",
 		"with --create: partition by these `NAMES`")
 	flags.Var(base.NameList{Names: &f.definition.ClusterBy, AsSQL: true}, "cluster-by",
@@ -104,6 +105,7 @@ func (a *app) runLoad(
 	if l.declared, err = f.check(a, cmd); err != nil {
 		return err
 	}
+	f.Declared = l.declared
 	if l.input, err = a.openSource(ctx, args[1:], f.Options); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 package rows
 
 import (
-	"fmt"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,28 +15,31 @@ import (
 
 // This file finds values of --set and --where that probably don't mean what the user thinks.
 
-var (
-	likeSQL      = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
-	leadingZeros = regexp.MustCompile(`^0\d`)
-)
+var likeSQL = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
 
-// warnOfValue says how a value is stored, if the user may expect something else: --where takes SQL, but --set doesn't.
-func (u *updating) warnOfValue(f arrow.Field, text string, table *schema.Table) {
-	name := schema.QuoteName(f.Name)
-	id := f.Type.ID()
+// errSetsZeros ends the error for a value of --set such as 007, in a column of numbers.
+var errSetsZeros = errors.New("codes need a string column; if it is a number, write it without them")
+
+// checkText refuses a text for a string column if the user may mean something else: --where takes SQL, but --set
+// doesn't.
+func checkText(f arrow.Field, text string, table *schema.Table) error {
+	var doubt string
 	switch trimmed := strings.TrimSpace(text); {
-	case id == arrow.STRING && strings.EqualFold(trimmed, "NULL"):
-		u.Note(fmt.Sprintf("Warning: %s gets the text %q. For no value, use --set-null instead.", name, text))
-	case id == arrow.STRING && setsAnother(text, table):
-		u.Note(fmt.Sprintf("Warning: %s gets the whole text %q. To set several columns, repeat --set.", name, text))
-	case id == arrow.STRING && isColumn(text, table):
-		u.Note(fmt.Sprintf("Warning: %s gets the text %q, not the value of that column.", name, text))
-	case id == arrow.STRING && likeSQL.MatchString(trimmed):
-		u.Note(fmt.Sprintf("Warning: %s gets the text %s exactly as it is written, including any quotes. "+
-			"--set takes a plain value, not SQL.", name, text))
-	case (arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)) && leadingZeros.MatchString(trimmed):
-		u.Note(fmt.Sprintf("Warning: %s stores numbers, so %s loses its leading zeros.", name, text))
+	case f.Type.ID() != arrow.STRING:
+		return nil
+	case strings.EqualFold(trimmed, "NULL"):
+		doubt = "is a text: for no value, use --set-null"
+	case setsAnother(text, table):
+		doubt = "is one text: to set several columns, repeat --set"
+	case isColumn(text, table):
+		doubt = "is a text, and not the value of that column"
+	case likeSQL.MatchString(trimmed):
+		doubt = "looks like SQL, but --set takes a plain value without quotes"
+	default:
+		return nil
 	}
+	return base.Usagef("the new value of %s: %q %s; to store it as it is written, add --verbatim",
+		schema.QuoteName(f.Name), text, doubt)
 }
 
 // valueAdvice returns the end of the error for a value of --set that doesn't fit its column. It may be empty.
@@ -70,22 +73,25 @@ func isColumn(text string, table *schema.Table) bool {
 	return slices.ContainsFunc(table.Fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) })
 }
 
-// warnOfQuotedNames warns of conditions such as 'Order ID' <> '1'. They use no column, so they match all rows or none.
-func (a *app) warnOfQuotedNames(e predicate.Expr, table *schema.Table) {
+// checkQuotedNames refuses conditions such as 'Order ID' <> '1'. They use no column, so they match all rows or none.
+func checkQuotedNames(e predicate.Expr, table *schema.Table) error {
 	switch e.(type) {
 	case *predicate.And, *predicate.Or, *predicate.Not:
 	default:
 		if usesColumn(e) {
-			return
+			return nil
 		}
 	}
 	if l, ok := e.(*predicate.Literal); ok && isColumn(l.Value.S, table) {
-		a.Note(fmt.Sprintf("Warning: %s in --where is a text, so its condition matches all rows or none. "+
-			"For the column, write %s.", l.Value.SQL(), schema.QuoteName(l.Value.S)))
+		return base.Usagef("%s in --where is a text, so its condition would match all rows or none: for the column, "+
+			"write %s; otherwise write true or false for that condition", l.Value.SQL(), schema.QuoteName(l.Value.S))
 	}
 	for _, child := range e.Children() {
-		a.warnOfQuotedNames(child, table)
+		if err := checkQuotedNames(child, table); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 func usesColumn(e predicate.Expr) bool {

@@ -38,6 +38,7 @@ type updateFlags struct {
 	where        string
 	set          []string // NAME=VALUE
 	null         []string
+	verbatim     bool
 	userMetadata string
 }
 
@@ -50,6 +51,8 @@ func (a *app) updateCommand() *cobra.Command {
 written as in a CSV file, without quotes, and is not an expression. Other columns keep their values.
 A struct is written in JSON. If it lacks a field in which a row has a value, update fails. To erase
 that value, add the field with null.
+
+A text that looks like SQL, NULL, the name of a column or a second assignment needs --verbatim.
 
 It counts the rows, shows a few, and asks first. If another number of rows matches by the time you
 answer, it asks again. Scripts add --yes.`,
@@ -75,6 +78,7 @@ answer, it asks again. Scripts add --yes.`,
 		"update the rows for which this `SQL` predicate is true; - is standard input")
 	flags.StringArrayVar(&f.set, "set", nil, "give a column a value, `NAME=VALUE`; may be repeated")
 	flags.Var(base.NameList{Names: &f.null}, "set-null", "set the columns with these `NAMES` to NULL")
+	flags.BoolVar(&f.verbatim, "verbatim", false, "store the texts of --set even if they look like mistakes")
 	addUserMetadata(cmd, &f.userMetadata)
 	return cmd
 }
@@ -150,7 +154,7 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := records.JSONOptions{}
+	o := records.JSONOptions{CheckZeros: func(arrow.Field) error { return errSetsZeros }}
 	if u.Zone != "" { // without it, a time needs a zone of its own
 		if o.Zone, err = u.Location(); err != nil {
 			return nil, err
@@ -174,7 +178,9 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 		return nil, base.Usagef("the new value of %s: %s", bad.Column, bad.Reason)
 	}
 	for i, f := range fields {
-		u.warnOfValue(f, texts[i], table)
+		if err := checkText(f, texts[i], table); err != nil && !u.verbatim {
+			return nil, err
+		}
 	}
 	whole := builder.NewBatch()
 	defer whole.Release()

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/base/shellword"
+)
+
+// These tests give the command a reason to doubt. It must commit nothing, and the step that it names must work.
+
+func TestCodesDoNotBecomeNumbers(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "id,v\n501,007\n", "b.csv": "id,v\n1,a\n2,b\n00501,c\n", "b.json": `{"v":"01", "ID": "\u00300501"}`,
+	})
+	s.write("in/id=0501/a.csv", []byte("v\nd\n"))
+	s.quietly("append t a.csv --create --schema 'id bigint not null'")
+	advice := "--schema " + shellword.Quote("id bigint")
+	for _, command := range []string{"append t ", "upsert t --key id ", "overwrite t --yes ", "append t --dry-run "} {
+		s.run(command+"b.csv", exitError, `line 4, column id: "00501"`, advice)
+		s.run(command+"b.json", exitError, `"00501"`, advice)
+		s.run(command+"in --format csv", exitError, `"0501"`, advice)
+	}
+	s.run("update t --where true --yes --verbatim --set id=007", exitUsage, "leading zeros")
+	s.has("id,v 501,007")
+
+	s.quietly("append t b.json " + advice)
+	s.quietly("append t in --format csv " + advice)
+	s.quietly("append t b.csv " + advice)
+	s.run("read t --where id=501 --count", exitDone, "4")
+}
+
+func TestCodesInNestedColumns(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.json": `{"zip":1,"to":{"zip":[1]},"from":{"zip":"A"}}`,
+		"b.json": `{"zip":1,"to":{"zip":["01"]}}`,
+		"c.json": `{"zip":"0","to":{"zip":[2]},"from":{"zip":"01"}}`,
+	})
+	s.quietly("append t a.json --create")
+	advice := "--schema " + shellword.Quote("to struct<zip:array<bigint>>")
+	s.run("append t b.json", exitError, "leading zeros", advice)
+	s.run("append t b.json "+advice, exitDone, "1 row")
+	s.quietly("append t c.json")
+}
+
+func TestMistakesInSetAndWhere(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "n,v,Order ID\n1,a,x\n"})
+	s.run("append t a.csv --create", exitDone)
+	const update = "update t --where true --yes --set "
+	s.run(update+"n=3,v=a --verbatim", exitUsage, "repeat --set")
+	s.run(update+"n=n+1", exitUsage, "not SQL")
+	s.run(update+"n=NULL", exitUsage, "--set-null")
+	for _, command := range []string{"delete t", "update t --set n=2", "overwrite t a.csv"} {
+		s.run(command+` --yes --where "'Order ID' <> 'x'"`, exitUsage, "write `Order ID`")
+		s.run(command+` --yes --where "n = 1 AND lower('Order ID') <> 'x'"`, exitUsage, "write `Order ID`")
+	}
+	s.quietly(`delete t --dry-run --where "v IN ('Order ID', 'n')"`)
+	s.run("read t --json", exitDone, `{"n":1,"v":"a","Order ID":"x"}`)
+
+	for text, advice := range map[string]string{
+		"a,n=3": "repeat --set", "n": "not the value of that column", "'x'": "without quotes",
+		"upper(v)": "looks like SQL", "null": "--set-null",
+	} {
+		set := update + `"v=` + text + `"`
+		s.run(set, exitUsage, advice, "--verbatim")
+		s.run(set+" --verbatim", exitDone, "updated 1 row")
+		s.run("read t --json", exitDone, `"v":"`+text+`"`)
+	}
+	s.quietly("update t --where true --dry-run --set v=cn=a,dc=b")
+	s.quietly(`update t --where true --dry-run --set "v=it's null"`)
+}
+
+func TestDoubtfulCSVCreatesNoTable(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"bare.csv": "Ann,Oslo,17\nBo,Rome,23\n", "years.csv": "town,code,2020\nAvon,A,7\n",
+		"shifts.csv": "at\n28.06.2019 22:00-06:00\n",
+	})
+	s.run("append t bare.csv --create", exitError, "--no-header")
+	s.run("upsert t years.csv --create --key code", exitError, "--verbatim")
+	s.run("overwrite t shifts.csv --create --yes", exitError, "at timestamp", "at string")
+	s.run("read t", exitError, "not a table")
+
+	s.run("append a bare.csv --create --no-header --schema 'name string, city string, n int'", exitDone, "2 rows")
+	s.run("append b years.csv --create --verbatim", exitDone, "`2020` bigint")
+	s.quietly("append b years.csv")
+	s.quietly("append t shifts.csv --create --schema 'at timestamp'")
+	s.has("at 2019-06-29T04:00:00Z")
+}
+
+func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
+	s := newSandbox(t, nil)
+	s.write("in/site=oslo/a.csv", []byte("id\n1\n"))
+	s.write("in/site=rome/a.csv", []byte("id\n2\n"))
+	const both = " in/site=oslo/a.csv in/site=rome/a.csv"
+	s.run("append t --create"+both, exitError, "column site", "--ignore-extra")
+	s.run("append t --create in --format csv", exitDone, "site string")
+	s.run("append t in/site=oslo/a.csv", exitError, "column site", "--ignore-extra")
+	s.has("id,site 1,oslo 2,rome")
+	s.run("append t in/site=oslo/a.csv --ignore-extra", exitDone, "1 row")
+
+	s.run("append left --create --ignore-extra"+both, exitDone, "2 rows")
+	s.run("append left"+both, exitDone, "2 rows")
+	s.run("append one --create in/site=oslo/a.csv", exitDone, "1 row")
+}
+
+func TestFailedQueriesLeaveAllAnswers(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"a.csv": "id\n1\n",
+		"q.jsonl": `{"id":1,"predicate":"idd = 1"}` + "\n" + `{"id":2}` + "\n" +
+			`{"id":3,"predicate":"DELETE FROM t WHERE DELETE FROM u WHERE id = 1"}` + "\n" +
+			`{"id":4,"predicate":"id = 1"}` + "\n",
+	})
+	s.quietly("append t a.csv --create")
+	s.run("files t --queries q.jsonl -o out.jsonl", exitError, "3 queries failed", "query 1: ")
+	out, err := os.ReadFile("out.jsonl")
+	answers := strings.Split(strings.TrimSpace(string(out)), "\n")
+	if err != nil || len(answers) != 4 || !strings.Contains(answers[1], "INVALID_QUERY") ||
+		!strings.Contains(answers[3], ".parquet") {
+		t.Errorf("the answers are %s, %v", out, err)
+	}
+}
+
+func TestMessagesHideSecretsOfURLs(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id\n1\n"})
+	s.quietly("append t a.csv --create")
+	for _, url := range []string{"s3a://key:/SECRET@lake/t", "azblob://lake/t?sv=1&sig=SECRET", "uc://u:SECRET@a.b.c"} {
+		for _, line := range []string{
+			"read @", "history t @", "append @ a.csv --create", "append t @", "read t --also-read @", "read t -o @",
+			"check t --txn @", "files t --queries @", "gen @", "@", "read uc://a.b.c --catalog @", "doctor @",
+		} {
+			line = strings.Replace(line, "@", shellword.Quote(url), 1)
+			out, stderr, code := atTerminal(t.Context(), nil, arguments(line)...)
+			if code == exitDone || strings.Contains(out+stderr, "SECRET") {
+				t.Errorf("%s: exit %d: %s%s", line, code, out, stderr)
+			}
+		}
+	}
+}
+
+func TestZstdThatBeginsWithASkippableFrame(t *testing.T) {
+	const frame = "\x28\xb5\x2f\xfd\x04\x58\x41\x00\x00a,b\n1,x\n\x66\x03\x30\x1f"
+	s := newSandbox(t, map[string]string{
+		"pzstd.zst": "\x50\x2a\x4d\x18\x04\x00\x00\x00\x15\x00\x00\x00" + frame,
+		"other.zst": "\x5f\x2a\x4d\x18\x00\x00\x00\x00" + frame,
+		"cut.zst":   frame[:5],
+	})
+	s.quietly("append t pzstd.zst other.zst --create")
+	s.run("append t cut.zst", exitError, "cut off")
+	s.has("a,b 1,x 1,x")
+}
