@@ -49,6 +49,6 @@ func warnOfOtherFile(o Options, created *deltalog.Head, name string) {
 	}
 	logger := o.loggerFor(created)
 	logger.Warn("deltaskip: the table was created in a directory that has other files. The automatic vacuum "+
-		"leaves them alone, but another engine's VACUUM would delete them, and so would `deltaskip clean --files` if "+
-		"they are named like a Delta writer's files: move them, or give the table a directory of its own", "file", name)
+		"leaves them alone, but another engine's VACUUM would delete them, and so can a vacuum by hand if they are "+
+		"named like a Delta writer's files: move them, or give the table a directory of its own", "file", name)
 }

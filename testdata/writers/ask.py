@@ -401,7 +401,7 @@ def ask(command, table, predicates):
     lines = "".join(json.dumps({"id": str(i), "predicate": p.sql}) + "\n" for i, p in enumerate(predicates))
     done = subprocess.run(command.split() + ["files", table, "--queries", "-", "--format", "json"],
                           input=lines.encode(), capture_output=True)
-    if done.returncode:
+    if len(done.stdout.splitlines()) != len(predicates):  # the exit code is also 1 if an answer is an error
         raise RuntimeError(done.stderr.decode().strip())
     answers = {}
     for line in done.stdout.splitlines():
