@@ -99,7 +99,7 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // keys are read. Otherwise the keys of these files are read once, and stay in memory within [Options].MaxCacheBytes.
 //
 // If the batch lacks a column, or a field of a struct, and a replaced row would lose a value there, the error is a
-// [*RowError]. Set Partial to keep the values of such columns, or EraseMissing to erase them.
+// [*RowError]. Set Partial to keep such values, or EraseMissing to erase them.
 //
 // Small upserts and deletes by keys that wait at the same time become one version, with the result of running them in
 // order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than 10,000 rows

@@ -44,6 +44,9 @@ type UpsertOptions struct {
 	// the smallest value, and of equal values the last one wins. Without OrderBy, two rows with the same key are an
 	// error. The table may lack the column. Then it isn't written.
 	OrderBy string
+	// CompareText orders two values of OrderBy, if they are strings that stand for times or numbers. Its result is as
+	// for strings.Compare, which nil stands for. Its error fails the upsert. Several goroutines may call it at once.
+	CompareText func(a, b string) (int, error)
 	// Deleted is a boolean column of the batch. Where it is TRUE, the row with this key is deleted, and none is
 	// inserted. The column isn't written.
 	Deleted string
@@ -63,11 +66,12 @@ type UpsertOptions struct {
 	UpdateOnly bool
 	// Partial changes only the columns that the batch has. In the others, a row keeps its values, and a new row gets
 	// NULL or the default. Generated columns follow their sources. Identity columns keep their values even without
-	// Partial, unless the batch has one that isn't NULL.
+	// Partial, unless the batch has one that isn't NULL. A struct also keeps the fields that the batch lacks, unless it
+	// is in a list or a map.
 	Partial bool
 	// EraseMissing lets a replaced row lose its values in the columns and the fields of structs that the batch lacks.
-	// They get NULL or their default. Without it, such a row is an error, unless it loses nothing. Partial still keeps
-	// the columns that the batch lacks, but it never keeps a single field.
+	// They get NULL or their default. Without it, such a row is an error, unless it loses nothing. With Partial, it
+	// only affects the fields that Partial can't keep.
 	EraseMissing bool
 	// Unchanged is a column of the batch with a list of strings. For each row, it names the columns that keep their
 	// values, as with Partial. Rows with the same key apply one after the other, in the order of OrderBy. A row that

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,6 +29,7 @@ type member struct {
 	order      arrow.Array    // the column OrderBy; nil if there is none
 	orderType  schema.Type
 	orderField string // the table's name for it, if KeepNewer is set
+	unordered  error  // the first error of CompareText; merge.mu guards it
 
 	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
@@ -35,9 +37,11 @@ type member struct {
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
 
 	// inherited has the columns in which rows keep the value of the row that they replace, by their position in the
-	// stored form. It has a flag for each row of the batch, or nil for all rows. Unless it is empty, stored has drafts.
-	inherited map[int][]bool
-	computed  []int // the generated columns that the drafts lack
+	// stored form. It has a flag for each row of the batch, or nil for all rows.
+	inherited  map[int][]bool
+	keptFields []gap // the fields of structs in which all rows keep that value (merge_fields.go)
+	unchecked  bool  // a row breaks a rule of the table, but may never be written
+	computed   []int // the generated and identity columns that the drafts neither have nor inherit
 
 	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
 	gaps       []gap
@@ -66,7 +70,7 @@ func (m *member) admit() error {
 	}
 	m.findMissing(given.Schema())
 	m.findLastDeletes()
-	if err := m.chooseRows(); err != nil {
+	if err := cmp.Or(m.chooseRows(), m.unordered); err != nil {
 		return err
 	}
 	return m.conform(given)
@@ -225,6 +229,8 @@ func (m *member) chooseRows() error {
 	if m.hasDrafts() && m.order != nil && len(latest) < len(m.keyOf) {
 		slices.SortStableFunc(m.counting, func(a, b int) int {
 			switch {
+			case m.keyOf[a] != m.keyOf[b] || m.keyOf[a] == keys.None: // only rows with one key are compared
+				return cmp.Compare(m.keyOf[a], m.keyOf[b])
 			case m.isNewer(m.order, a, b):
 				return 1
 			case m.isNewer(m.order, b, a):
@@ -238,8 +244,23 @@ func (m *member) chooseRows() error {
 
 // isNewer reports whether value i of an array is larger than the value OrderBy in a row of the batch. NULL is smallest.
 func (m *member) isNewer(a arrow.Array, i, row int) bool {
-	return a.IsValid(i) &&
-		(m.order.IsNull(row) || cell.At(a, m.orderType, i).Compare(cell.At(m.order, m.orderType, row)) > 0)
+	if a.IsNull(i) || m.order.IsNull(row) {
+		return a.IsValid(i)
+	}
+	texts, isText := m.order.(*array.String)
+	if !isText || m.o.CompareText == nil {
+		return cell.At(a, m.orderType, i).Compare(cell.At(m.order, m.orderType, row)) > 0
+	}
+	order, err := m.o.CompareText(a.(*array.String).Value(i), texts.Value(row))
+	if err != nil { // admit or settle fails the call, so the answer has no effect
+		m.merge.mu.Lock()
+		defer m.merge.mu.Unlock()
+		if m.unordered == nil {
+			m.unordered = m.keyError(row, err.Error())
+		}
+		return true
+	}
+	return order > 0
 }
 
 // deletes reports whether a row of the batch deletes the rows with its key.
@@ -280,11 +301,16 @@ func (m *member) conform(given arrow.RecordBatch) error {
 		return err
 	}
 	defer chosen.Release()
-	gate := table.Conform
-	if m.hasDrafts() {
-		gate = table.Draft
+	if !m.hasDrafts() {
+		m.stored, err = table.Conform(chosen, m.merge.mem)
+		// With these options, the table's rows decide which rows are written. Only those have to pass.
+		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer)
 	}
-	if m.stored, err = gate(chosen, m.merge.mem); err != nil {
+	if m.hasDrafts() {
+		m.findComputed(given)
+		m.stored, err = table.Draft(chosen, m.merge.mem)
+	}
+	if err != nil {
 		if bad, ok := errors.AsType[*datafile.RowError](err); ok && bad.Row >= 0 {
 			bad.Row = int64(written[bad.Row])
 		}

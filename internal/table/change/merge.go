@@ -120,9 +120,8 @@ func (m *merge) prepare(requests []*request) error {
 	if err := m.chainSteps(); err != nil {
 		return err
 	}
-	if len(m.members) > 1 && len(m.compared) > 0 &&
-		slices.ContainsFunc(m.members, func(one *member) bool { return len(one.computed) > 0 }) {
-		return errAlone // drafts lack their generated values, so others can't be compared with them
+	if len(m.members) > 1 && m.readsUnfinishedValues() {
+		return errAlone
 	}
 	o := keys.SearchOptions{
 		TableID: m.view.Txn.Metadata.ID, Schema: m.view.Schema, Source: m.view.Source, Cache: m.view.table.Cache,
@@ -133,6 +132,14 @@ func (m *merge) prepare(requests []*request) error {
 		m.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
 	m.search = keys.NewSearch(m.keys, o)
 	return m.joinRows()
+}
+
+// readsUnfinishedValues reports whether a step may look at values that the drafts of other members get only at the end:
+// generated values, and the fields that structs inherit.
+func (m *merge) readsUnfinishedValues() bool {
+	computes := slices.ContainsFunc(m.members, func(one *member) bool { return len(one.computed) > 0 })
+	keepsFields := slices.ContainsFunc(m.members, func(one *member) bool { return len(one.keptFields) > 0 })
+	return computes && len(m.compared) > 0 || keepsFields && len(m.compared)+len(m.guarded) > 0
 }
 
 // findKeyColumns looks up the key columns of a request.

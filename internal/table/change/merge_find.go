@@ -153,6 +153,12 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 		name := m.rows.ColumnName(c)
 		at := valueOf(c)
 		j := int(s.stored)
+		if g, keepsSome := gapAt(one.keptFields, c); keepsSome {
+			if !g.sameOutside(value{at.column(name), at.row}, value{values, j}) {
+				return false
+			}
+			continue
+		}
 		if old := at.column(name); !datacolumn.SameValue(old, at.row, values, j) &&
 			!m.sameButForPadding(name, old, at.row, values, j) {
 			return false

@@ -16,7 +16,8 @@ import (
 )
 
 // A new row may inherit values from the row that it replaces: because of Partial or Unchanged, or because it has no
-// identity value. The rows of such a member are drafts, which can't be checked before the old rows are known.
+// identity value. The rows of such a member are drafts, which can't be checked before the old rows are known. So are
+// the rows of a member with an invalid row that may never be written.
 //
 //	findInherited   which values does each row inherit?
 //	play            which row does each step replace?                (merge_play.go)
@@ -42,13 +43,11 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 				schema.QuoteName(f.Name), f.Type)
 		}
 	}
-	var computed []int
 	for c, f := range files.ArrowSchema().Fields() {
 		_, lacking := columnOf(given, f.Name)
 		identity := slices.Contains(identities, f.Name)
 		switch {
-		case lacking != nil && slices.Contains(generated, f.Name):
-			computed = append(computed, c)
+		case lacking != nil && slices.Contains(generated, f.Name): // it follows its sources
 		case lacking != nil && (identity || m.o.Partial):
 			m.inherited[c] = nil
 		case identity:
@@ -63,10 +62,19 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 			}
 		}
 	}
-	if m.hasDrafts() {
-		m.computed = computed
-	}
 	return nil
+}
+
+// findComputed finds the columns that drafts leave to the table's gate.
+func (m *member) findComputed(given arrow.RecordBatch) {
+	files := m.merge.view.Files
+	for _, name := range slices.Concat(files.GeneratedColumns(), files.IdentityColumns()) {
+		c := files.ArrowSchema().FieldIndices(name)[0]
+		_, lacking := columnOf(given, name)
+		if rows, some := m.inherited[c]; lacking != nil && (!some || rows != nil) {
+			m.computed = append(m.computed, c)
+		}
+	}
 }
 
 // findUnchanged reads the column Unchanged.
@@ -107,7 +115,7 @@ func (m *member) inherit(row, c int) {
 	m.inherited[c][row] = true
 }
 
-func (m *member) hasDrafts() bool { return len(m.inherited) > 0 }
+func (m *member) hasDrafts() bool { return len(m.inherited)+len(m.keptFields) > 0 || m.unchecked }
 
 // inherits reports whether a row of the batch takes column c from the row that it replaces.
 func (m *member) inherits(row int32, c int) bool {
@@ -126,8 +134,11 @@ func (p place) column(name string) arrow.Array {
 }
 
 // valueOf returns where the row of step s has its value of column c.
-func (m *merge) valueOf(o *outcome, s int32, c int) place {
-	for m.members[m.steps[s].member].inherits(m.steps[s].row, c) {
+func (m *merge) valueOf(o *outcome, s int32, c int) place { return m.fieldOf(o, s, fieldPath{c}) }
+
+// fieldOf is like valueOf for a column or a field. Fields below it may be elsewhere.
+func (m *merge) fieldOf(o *outcome, s int32, path fieldPath) place {
+	for m.members[m.steps[s].member].inherits(m.steps[s].row, path[0]) || m.keepsField(&m.steps[s], path) {
 		replaced := &o.replaced[s]
 		if replaced.old != nil {
 			return replaced.old.values
@@ -181,36 +192,51 @@ func (m *merge) finishDrafts(o *outcome) error {
 func (m *merge) gather(o *outcome, steps []int32) (arrow.RecordBatch, error) {
 	columns := make([]arrow.Array, m.rows.NumCols())
 	defer datacolumn.Release(columns)
-	positions := make([]int, len(steps))
 	for c := range columns {
-		pieces := []arrow.Array{m.rows.Column(c)}
-		offsets := map[arrow.RecordBatch]int{}
-		total := int(m.rows.NumRows())
-		for i, s := range steps {
-			p := m.valueOf(o, s, c)
-			positions[i] = p.row
-			if p.batch == m.rows {
-				continue
-			}
-			if _, known := offsets[p.batch]; !known {
-				pieces, offsets[p.batch] = append(pieces, p.column(m.rows.ColumnName(c))), total
-				total += int(p.batch.NumRows())
-			}
-			positions[i] += offsets[p.batch]
-		}
-		all, err := array.Concatenate(pieces, m.mem)
-		if err != nil {
+		var err error
+		if columns[c], err = m.gatherValues(o, steps, fieldPath{c}); err != nil {
 			return nil, err
 		}
-		taken, err := datacolumn.Take(all, positions, m.mem)
-		all.Release()
-		if err != nil {
-			return nil, err
-		}
-		columns[c] = datacolumn.Relabel(taken, m.rows.Column(c).DataType())
-		taken.Release()
 	}
 	return array.NewRecordBatch(m.rows.Schema(), columns, int64(len(steps))), nil
+}
+
+// gatherValues is like gather for one column or field.
+func (m *merge) gatherValues(o *outcome, steps []int32, path fieldPath) (arrow.Array, error) {
+	own := path.in(m.rows.Column(path[0]))
+	pieces := []arrow.Array{own}
+	offsets := map[arrow.RecordBatch]int{}
+	total := own.Len()
+	positions := make([]int, len(steps))
+	for i, s := range steps {
+		p := m.fieldOf(o, s, path)
+		positions[i] = p.row
+		if p.batch == m.rows {
+			continue
+		}
+		if _, known := offsets[p.batch]; !known {
+			pieces = append(pieces, path.in(p.column(m.rows.ColumnName(path[0]))))
+			offsets[p.batch] = total
+			total += int(p.batch.NumRows())
+		}
+		positions[i] += offsets[p.batch]
+	}
+	all, err := array.Concatenate(pieces, m.mem)
+	if err != nil {
+		return nil, err
+	}
+	taken, err := datacolumn.Take(all, positions, m.mem)
+	all.Release()
+	if err != nil {
+		return nil, err
+	}
+	defer taken.Release()
+	values := datacolumn.Relabel(taken, own.DataType())
+	if !slices.ContainsFunc(m.members, func(one *member) bool { return one.keepsBelow(path) }) {
+		return values, nil
+	}
+	defer values.Release()
+	return m.gatherFields(o, steps, path, values.(*array.Struct))
 }
 
 // finish computes the generated columns of the rows of some steps, and checks the rows. The caller releases the result.
@@ -245,7 +271,11 @@ func (m *member) finish(o *outcome, steps []int32, rows arrow.RecordBatch) (arro
 
 // noteInherited notes the columns that a member takes from old rows.
 func (m *merge) noteInherited(one *member) {
-	for _, c := range slices.Sorted(maps.Keys(one.inherited)) {
+	columns := slices.Sorted(maps.Keys(one.inherited))
+	for _, g := range one.keptFields {
+		columns = append(columns, g.position)
+	}
+	for _, c := range columns {
 		if name := m.view.Files.ArrowSchema().Field(c).Name; !slices.Contains(m.inherited, name) {
 			m.inherited = append(m.inherited, name)
 		}

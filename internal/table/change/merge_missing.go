@@ -34,9 +34,10 @@ type gap struct {
 	below []gap
 }
 
-// findMissing finds what the rows of an upsert must not erase. given has the columns of the batch that are written.
+// findMissing finds what the rows of an upsert must not erase, and the fields that they keep. given has the columns of
+// the batch that are written.
 func (m *member) findMissing(given *arrow.Schema) {
-	if m.kind != upsertRows || m.o.InsertOnly || m.o.EraseMissing {
+	if m.kind != upsertRows || m.o.InsertOnly || m.o.EraseMissing && !m.o.Partial {
 		return
 	}
 	v := m.merge.view
@@ -48,7 +49,13 @@ func (m *member) findMissing(given *arrow.Schema) {
 			return g.below == nil && (m.o.Partial || slices.Contains(ownRule, table.Field(g.position).Name))
 		})
 	}
-	if table.NumFields() == len(v.Schema.Fields) {
+	if m.o.Partial {
+		m.keptFields, m.gaps = splitGaps(m.gaps, table)
+	}
+	if m.o.EraseMissing {
+		m.gaps = nil
+	}
+	if m.o.EraseMissing || table.NumFields() == len(v.Schema.Fields) {
 		return
 	}
 	for _, f := range v.Schema.Fields {
@@ -233,16 +240,28 @@ func (m *merge) checkLoss(s *step, valueOf func(c int) place) error {
 		}
 		at := valueOf(g.position)
 		old := value{at.column(m.rows.ColumnName(g.position)), at.row}
-		switch path := g.lost(old, value{m.rows.Column(g.position), int(s.stored)}); {
-		case path == "":
-		case g.below == nil:
-			return lossError(s, path, "set Partial to keep the value, or set EraseMissing to erase it")
-		default:
-			return lossError(s, path,
-				"Partial keeps only whole columns, so add the field, or set EraseMissing to erase the value")
+		next := value{m.rows.Column(g.position), int(s.stored)}
+		path := g.lost(old, next)
+		if path == "" {
+			continue
 		}
+		if _, inLists := splitGaps([]gap{g}, m.rows.Schema()); len(inLists) > 0 {
+			if lost := inLists[0].lost(old, next); lost != "" {
+				return lossError(s, lost, one.adviceForLists())
+			}
+		}
+		return lossError(s, path, "set Partial to keep the value, or set EraseMissing to erase it")
 	}
 	return nil
+}
+
+// adviceForLists says what to do about a lost field in a list or a map.
+func (m *member) adviceForLists() string {
+	const advice = "Partial can't keep a field in a list or a map, so add the field"
+	if m.o.Partial { // the command has one flag for both options
+		return advice + ", with NULL to erase the value"
+	}
+	return advice + ", or set EraseMissing to erase the value"
 }
 
 // deletesRow reports whether the batch of step s asks to delete the row that the step removes. It may then insert the

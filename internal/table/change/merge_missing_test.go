@@ -111,6 +111,23 @@ func lostPaths(t arrow.DataType, old, next any, path string) (lost []string) {
 	return lost
 }
 
+// patched returns the next value, with the old one's fields in the structs that lack them.
+func patched(t arrow.DataType, old, next any) any {
+	s, isStruct := t.(*arrow.StructType)
+	if !isStruct || old == nil || next == nil {
+		return next
+	}
+	result := maps.Clone(next.(object))
+	for _, f := range s.Fields() {
+		value := old.(object)[f.Name]
+		if given, ok := result[f.Name]; ok {
+			value = patched(f.Type, value, given)
+		}
+		result[f.Name] = value
+	}
+	return result
+}
+
 func batchOfObjects(t *testing.T, fields []arrow.Field, rows ...object) arrow.RecordBatch {
 	b, err := records.NewJSONBuilder(arrow.NewSchema(fields, nil), records.JSONOptions{})
 	for _, row := range rows {
@@ -156,7 +173,7 @@ func lostColumn(err error) string {
 	switch {
 	case err == nil:
 		return ""
-	case ok && strings.Contains(bad.Reason, "Partial") && strings.Contains(bad.Reason, "EraseMissing"):
+	case ok && strings.Contains(bad.Reason, "Partial") && strings.Contains(bad.Reason, "to erase"):
 		return bad.Column
 	}
 	return err.Error()
@@ -189,16 +206,14 @@ func TestUpsertFailsExactlyIfARowLosesAValue(t *testing.T) {
 			o.Files.Allocator = arrowtest.Allocator(t)
 			id := rapid.IntRange(0, len(model)).Draw(r, "id")
 			row := drawRow(r, given, id)
-			next := object{}
+			o.KeepUnchanged = rapid.Bool().Draw(r, "keeps unchanged")
+			next := row
 			if id < len(model) && o.Partial {
-				maps.Copy(next, model[id])
+				next = patched(values, model[id], row).(object)
 			}
-			maps.Copy(next, row)
 			var lost []string
 			if id < len(model) && !o.EraseMissing {
-				kept := maps.Clone(model[id])
-				maps.DeleteFunc(kept, func(name string, _ any) bool { _, has := row[name]; return o.Partial && !has })
-				lost = lostPaths(values, kept, row, "")
+				lost = lostPaths(values, model[id], next, "")
 				seen[len(lost) > 0]++
 			}
 
@@ -216,6 +231,17 @@ func TestUpsertFailsExactlyIfARowLosesAValue(t *testing.T) {
 			default:
 				model = append(model, next)
 			}
+		}
+		var got, want strings.Builder
+		modeled := func(yield func(arrow.RecordBatch, error) bool) {
+			yield(batchOfObjects(t, withID(values), model...), nil)
+		}
+		scanned := table.Scan(t.Context(), deltaskip.Query{})
+		if err := errors.Join(records.WriteJSON(&got, scanned), records.WriteJSON(&want, modeled)); err != nil {
+			r.Fatal(err)
+		}
+		if !slices.Equal(slices.Sorted(strings.Lines(got.String())), slices.Sorted(strings.Lines(want.String()))) {
+			r.Fatalf("the table has\n%swant\n%s", &got, &want)
 		}
 		table.Close()
 		checkFiles(t, table.Store())

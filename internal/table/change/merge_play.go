@@ -50,6 +50,11 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 		}
 	}
 	m.outcome = m.play(old)
+	for _, one := range m.members {
+		if one.refused == nil && one.unordered != nil {
+			return s, one.unordered
+		}
+	}
 	if m.view.appendOnly() && slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
 		return s, ErrAppendOnly // one member replaces the row of another
 	}
