@@ -34,6 +34,9 @@ type JSONOptions struct {
 	// IgnoreUnknownNulls drops a key that the schema lacks if its value is null. Such a key makes no column when a
 	// schema is inferred, so with this option the schema takes all lines from which it was inferred.
 	IgnoreUnknownNulls bool
+	// Unchecked leaves NOT NULL and the lengths of strings to the table, which checks the rows that it writes. It suits
+	// the changes for an upsert, in which a delete has only its key.
+	Unchecked bool
 
 	// Zone is the time zone of times without an offset in timestamp columns. With nil, such a time is an error.
 	Zone *time.Location
@@ -90,6 +93,7 @@ func (o JSONOptions) forValues() rowbuild.Options {
 		CheckZeros:         o.CheckZeros,
 		IgnoreUnknown:      o.IgnoreUnknown,
 		IgnoreUnknownNulls: o.IgnoreUnknownNulls,
+		Unchecked:          o.Unchecked,
 		Zone:               o.Zone,
 		EpochUnit:          o.EpochUnit,
 		TruncateTimes:      o.TruncateTimes,

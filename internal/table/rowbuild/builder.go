@@ -17,6 +17,7 @@ type Options struct {
 	CheckZeros         func(column arrow.Field) error
 	IgnoreUnknown      bool
 	IgnoreUnknownNulls bool
+	Unchecked          bool
 	Zone               *time.Location
 	EpochUnit          time.Duration
 	TruncateTimes      bool
@@ -45,6 +46,9 @@ type Builder struct {
 // NewBuilder returns a parser for rows with the given columns.
 func NewBuilder(fields []*schema.Field, o Options) *Builder {
 	p := &Builder{Options: o, Root: newRoot(fields)}
+	if o.Unchecked {
+		p.Root.dropRules()
+	}
 	for _, c := range p.Root.Children {
 		c.setOutermost(c)
 		if m := c.Field.Metadata; m.FindKey("delta.generationExpression") >= 0 || m.FindKey("CURRENT_DEFAULT") >= 0 {

@@ -105,6 +105,19 @@ func (c *Column) setOutermost(outermost *Column) {
 	}
 }
 
+// dropRules lets the values at and below c be NULL, and have any length. Arrow has no map with a NULL key.
+func (c *Column) dropRules() {
+	c.Required = false
+	c.required = nil
+	c.MaxLength = 0
+	for _, child := range c.Children {
+		child.dropRules()
+	}
+	if c.Type.Kind == schema.Map {
+		c.Children[0].Required = true
+	}
+}
+
 // setType gives a type to a column that has only NULLs. It adds no children.
 func (c *Column) setType(t schema.Type) {
 	c.Type = t
