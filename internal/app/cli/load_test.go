@@ -179,16 +179,19 @@ func TestUpsertErasesOnlyWhatItIsTold(t *testing.T) {
 	})
 	s.run("append t old.jsonl --create --schema 'm map<string,struct<a:bigint,b:bigint>>'", exitDone)
 	for input, lost := range map[string]string{
-		"struct.jsonl": "s.b", "struct.csv": "s.b", "list.jsonl": "l.element.b", "map.jsonl": "m.value.b",
-		"pairs.jsonl": "m.value.b",
+		"list.jsonl": "l.element.b", "map.jsonl": "m.value.b", "pairs.jsonl": "m.value.b",
 	} {
 		for _, flag := range []string{"", "--ignore-extra", "--dry-run"} {
 			s.run("upsert t --key id --partial "+input+" "+flag, exitError, "the input lacks "+lost+", and the row to "+
-				"be replaced has a value in it: --partial keeps only whole columns, so add the field, with null to "+
-				"erase the value")
+				"be replaced has a value in it: --partial can't keep a field in a list or a map, so add the field, "+
+				"with null to erase the value")
 		}
 	}
-	s.run("upsert t --key id struct.jsonl", exitError, "the input lacks s.b", "--partial=false")
+	for _, input := range []string{"struct.jsonl", "struct.csv"} {
+		s.run("upsert t --key id "+input, exitError, "the input lacks s.b", "add --partial to keep", "--partial=false")
+		s.run("upsert t --key id --partial "+input, exitDone)
+		s.run("read t --where 'id = 1' --format jsonl", exitDone, `"s":{"a":3,"b":2}`)
+	}
 	s.run("upsert t --key id harmless.jsonl", exitDone, "inserted 1 row, updated 1")
 	s.run("upsert t --key id nulls.jsonl", exitError, "row 1", "the input lacks m", "add --partial to keep")
 	s.run("upsert t --key id nulls.jsonl --partial", exitDone)

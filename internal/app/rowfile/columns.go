@@ -16,6 +16,7 @@ type columns struct {
 	list  []*column
 	found map[string]*column   // by key
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
+	keys  []*keyCounter        // of each such source
 	bytes int64                // about the memory that the rows so far will take, or less
 }
 
@@ -108,7 +109,7 @@ func (c *columns) addAll(fields []arrow.Field) error {
 			return fmt.Errorf("it has the column %.60q twice", f.Name)
 		}
 		seen[found] = true
-		delete(c.uses, key(f.Name)) // text has to get the same type as this source
+		c.uses.of(f.Name).SeeAll() // text has to get the same type as this source
 	}
 	return nil
 }

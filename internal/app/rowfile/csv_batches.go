@@ -107,7 +107,9 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	}
 	b.texts = make([]string, len(fields))
 	b.nulls = make([]bool, len(fields))
-	o := rowbuild.Options{Zone: d.o.Zone, MaxLineBytes: d.o.MaxLineBytes, CheckZeros: d.o.checkZeros}
+	o := rowbuild.Options{
+		Zone: d.o.Zone, MaxLineBytes: d.o.MaxLineBytes, CheckZeros: d.o.checkZeros, Unchecked: d.o.Unchecked,
+	}
 	if b.Writer, err = rowbuild.NewWriter(arrow.NewSchema(fields, nil), o); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,10 @@ func usesOf(known names) fieldUses {
 
 func (uses fieldUses) of(column string) *fielduse.Use { return uses[key(column)] }
 
+// UnevenFields returns the paths of the fields that only some objects of a column have. They are NULL in the others.
+// Fields in lists and maps don't count. Call it after [Reader.Columns].
+func (r *Reader) UnevenFields(column string) [][]string { return r.uses.of(column).Uneven() }
+
 // KeepFields keeps [Reader.Whole] from dropping the fields of a column that the input lacks. They are NULL instead.
 // Call it after [Reader.Columns].
 func (r *Reader) KeepFields(column string) { delete(r.uses, key(column)) }

@@ -1,7 +1,6 @@
 package rowfile
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -14,8 +13,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -33,7 +30,7 @@ type jsonDecoder struct {
 func (o *Options) records() records.JSONOptions {
 	return records.JSONOptions{
 		Zone: o.Zone, MaxLineBytes: o.MaxLineBytes, MaxColumns: o.MaxColumns,
-		BatchRows: batchRows, Allocator: o.Allocator, CheckZeros: o.checkZeros,
+		BatchRows: batchRows, Allocator: o.Allocator, CheckZeros: o.checkZeros, Unchecked: o.Unchecked,
 	}
 }
 
@@ -71,6 +68,9 @@ func (d *jsonDecoder) explain(err error) error {
 }
 
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+	if d.o.Deleted != "" {
+		s = withoutExpressions(s, d.o.inAllRows)
+	}
 	if !d.o.IgnoreExtra {
 		return d.decodeFrom(d.in, s, emit)
 	}
@@ -198,7 +198,8 @@ func (d *jsonDecoder) describe(c *columns) error {
 	if err != nil {
 		return err
 	}
-	keys := &keyCounter{counts: map[string]*int{}, uses: c.uses}
+	keys := &keyCounter{source: d.name, counts: map[string]*int{}, uses: c.uses, deleted: []byte(d.o.Deleted)}
+	c.keys = append(c.keys, keys)
 	sizes := &sizeWatcher{builder: b, columns: c}
 	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
 		adviseVariant(err, c.known)
@@ -206,9 +207,6 @@ func (d *jsonDecoder) describe(c *columns) error {
 	}
 	keys.countLine(keys.rest)
 	for _, name := range keys.names {
-		if n := *keys.counts[name]; d.o.SameKeys && n != keys.rows {
-			return fmt.Errorf("only %d of %d rows have the key %.60q: give all rows the same keys", n, keys.rows, name)
-		}
 		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
 	}
 	return nil
@@ -244,64 +242,4 @@ func (w *sizeWatcher) Write(p []byte) (int, error) {
 	w.err = w.columns.count(int64(size - w.last))
 	w.last = size
 	return len(p), w.err
-}
-
-// A keyCounter counts the keys of the objects in the JSON lines that are written to it. A schema can't show which keys
-// are absent, or have only null.
-type keyCounter struct {
-	names  []string
-	counts map[string]*int
-	rows   int
-	rest   []byte    // the start of the next line
-	uses   fieldUses // are told of the values of their columns; may be nil
-}
-
-// Write implements [io.Writer].
-func (k *keyCounter) Write(p []byte) (int, error) {
-	for line := range bytes.Lines(p) {
-		k.rest = append(k.rest, line...)
-		if line[len(line)-1] == '\n' {
-			k.countLine(k.rest)
-			k.rest = k.rest[:0]
-		}
-	}
-	return len(p), nil
-}
-
-// countLine counts the keys of a line. For a line that is no JSON object, the result has no meaning.
-func (k *keyCounter) countLine(line []byte) {
-	for i, depth := 0, 0; i < len(line); i++ {
-		switch line[i] {
-		case '{', '[':
-			depth++
-			if depth == 1 {
-				k.rows++
-			}
-		case '}', ']':
-			depth--
-		case '"':
-			end, plain := jsonscan.SkipString(line, i, jsonscan.Plain)
-			if end < 0 {
-				return
-			}
-			if colon := jsonscan.Space(line, end); depth == 1 && jsonscan.At(line, colon) == ':' {
-				name := fielduse.Unquoted(line[i:end], plain)
-				k.count(name)
-				if len(k.uses) > 0 {
-					k.uses.of(string(name)).See(line[colon+1:])
-				}
-			}
-			i = end - 1
-		}
-	}
-}
-
-func (k *keyCounter) count(name []byte) {
-	n := k.counts[string(name)]
-	if n == nil {
-		n = new(0)
-		k.names = append(k.names, string(name))
-		k.counts[string(name)] = n
-	}
-	*n++
 }

@@ -24,7 +24,11 @@ type Options struct {
 	Format Format // "" means that the first bytes of each source decide
 	// IgnoreExtra leaves out the columns that the schema lacks. Otherwise they are an error.
 	IgnoreExtra bool
-	// SameKeys makes [Reader.Columns] refuse JSON lines in which only some rows have a key.
+	// Unchecked leaves NOT NULL and the lengths of strings to the table, because some rows may never be written.
+	Unchecked bool
+	// Deleted names the column that is true in rows that delete their key. Such a row may lack any column.
+	Deleted string
+	// SameKeys makes [Reader.Columns] refuse JSON lines in which only some of the other rows have a key.
 	SameKeys bool
 	Zone     *time.Location    // of local times in columns of instants; nil means that they are an error
 	Encoding encoding.Encoding // of text without a byte order mark; nil means UTF-8
@@ -45,6 +49,8 @@ type Options struct {
 
 	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
 	described bool
+	// inAllRows has the keys of the columns that Columns has found in all rows of JSON, except perhaps in deletes.
+	inAllRows map[string]bool
 	// Tests set these, to cut text in other ways. 0 means the default.
 	blockRows, readBytes, workers int
 }
@@ -116,6 +122,9 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 			return nil, fmt.Errorf("%s: %w", in.Name, err)
 		}
 	}
+	if err := c.compareKeys(); err != nil {
+		return nil, err
+	}
 	c.addFolders(r.inputs)
 	r.o.described = true
 	s, unclear := c.schema()
@@ -147,7 +156,13 @@ func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
 				}
 				return ctx.Err()
 			}
-			err := in.read(ctx, r.keep, func(d decoder) error { return d.decode(s, in.withFolders(s, emit)) })
+			err := in.read(ctx, r.keep, func(d decoder) error {
+				next := in.withFolders(s, emit)
+				if _, isJSON := d.(*jsonDecoder); isJSON {
+					next = in.fillingFromFolders(next)
+				}
+				return d.decode(s, next)
+			})
 			if errors.Is(err, errStopped) {
 				return
 			}

@@ -8,6 +8,7 @@ package fielduse
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -22,11 +23,11 @@ import (
 // A Use records which fields the JSON values of one type have. A nil Use records nothing, and drops nothing. A Use is
 // safe for concurrent use.
 type Use struct {
-	fields    map[string]*Use // of a struct, by their names in lower case
-	values    *Use            // of a map that is written as an object
-	items     *Use            // of an array: the elements of a list, or the pairs of a map
-	given     atomic.Bool     // it is a field, and some object has it
-	hasObject atomic.Bool     // some value is an object
+	fields  map[string]*Use // of a struct, by their names in lower case
+	values  *Use            // of a map that is written as an object
+	items   *Use            // of an array: the elements of a list, or the pairs of a map
+	given   atomic.Int64    // if it is a field, how many objects have it
+	objects atomic.Int64    // how many values are objects
 }
 
 // New returns a Use for values of type t, or nil if t has no struct in it.
@@ -82,7 +83,7 @@ func (u *Use) See(text []byte) {
 		switch text[i] {
 		case '{', '[':
 			if next != nil && text[i] == '{' {
-				next.hasObject.Store(true)
+				next.objects.Add(1)
 			}
 			open = append(open, next)
 			next = next.item()
@@ -105,6 +106,37 @@ func (u *Use) See(text []byte) {
 	}
 }
 
+// SeeAll notes a value that has all fields.
+func (u *Use) SeeAll() {
+	if u == nil {
+		return
+	}
+	u.objects.Add(1)
+	u.Elem().SeeAll()
+	for _, field := range u.fields {
+		field.given.Add(1)
+		field.SeeAll()
+	}
+}
+
+// Uneven returns the paths of the fields that some objects have, and others lack. It doesn't look into lists and maps.
+// Names are in lower case.
+func (u *Use) Uneven() (paths [][]string) {
+	if u == nil {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(u.fields)) {
+		field := u.fields[name]
+		if n := field.given.Load(); 0 < n && n < u.objects.Load() {
+			paths = append(paths, []string{name})
+		}
+		for _, below := range field.Uneven() {
+			paths = append(paths, append([]string{name}, below...))
+		}
+	}
+	return paths
+}
+
 // item returns the Use of the values in a JSON array.
 func (u *Use) item() *Use {
 	if u == nil {
@@ -123,7 +155,7 @@ func (u *Use) member(name []byte) *Use {
 		field = u.Field(string(name))
 	}
 	if field != nil {
-		field.given.Store(true)
+		field.given.Add(1)
 	}
 	return field
 }
@@ -198,7 +230,7 @@ func (u *Use) narrow(data arrow.ArrayData) arrow.ArrayData {
 // lacks reports whether the objects of a struct lack a field. field is nil if it was added after New. A struct without
 // objects lacks nothing: its values are NULL, or don't come from JSON.
 func (u *Use) lacks(field *Use) bool {
-	return field != nil && u.hasObject.Load() && !field.given.Load()
+	return field != nil && u.objects.Load() > 0 && field.given.Load() == 0
 }
 
 func withChildren(data arrow.ArrayData, t arrow.DataType, children ...arrow.ArrayData) arrow.ArrayData {

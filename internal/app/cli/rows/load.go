@@ -293,7 +293,7 @@ func (l *load) explain(err error, first int64) error {
 	if bad, ok := errors.AsType[*live.RowError](err); ok && bad.Row >= 0 && !errors.Is(err, live.ErrConflict) {
 		what := *bad
 		what.Row = -1
-		if strings.Contains(bad.Reason, "set EraseMissing") {
+		if strings.HasPrefix(bad.Reason, "the batch lacks") { // other reasons may quote the user's values
 			what.Reason = withPartial.Replace(bad.Reason)
 		}
 		return fmt.Errorf("%s: %s", l.input.Place(first+bad.Row), errtext.Cause(&what))
@@ -314,7 +314,7 @@ var withFlags = strings.NewReplacer(
 var withPartial = strings.NewReplacer(
 	"the batch lacks", "the input lacks",
 	"set Partial to keep", "add --partial to keep",
-	"Partial keeps only", "--partial keeps only",
+	"with NULL", "with null",
 	"Partial can't keep", "--partial can't keep",
 	"set EraseMissing", "add --partial=false",
 )

@@ -9,16 +9,14 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
-	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -40,8 +38,14 @@ memory, up to the limit MaxUpsertBytes. Allow four to five times their uncompres
 plus 400 bytes a row.
 
 If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
-the values of such columns, add --partial. To erase the values, add --partial=false. To erase only
-one field, give it the value null in the input.`,
+such values, add --partial. To erase them, add --partial=false. Lists and maps are replaced as a
+whole, so --partial keeps no field in them. If only some JSON objects have a key, it is NULL in the
+others. With --partial, that is an error: to erase a value, give it as null.
+
+NOT NULL and constraints apply only to the rows that are written. A delete needs only its key.
+
+--order-by orders strings such as "9" and "2026-01-31T12:00:00+01:00" as numbers and times. It
+fails if two values of a key can't be compared. To order them as text, add --schema 'COLUMN string'.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
@@ -54,6 +58,8 @@ one field, give it the value null in the input.`,
 				return base.Usagef("give --insert-only or --update-only, not both")
 			}
 			f.o.EraseMissing = cmd.Flags().Changed("partial") && !f.o.Partial
+			f.Unchecked = true
+			f.Deleted = f.o.Deleted
 			f.SameKeys = f.o.Partial
 			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
 			f.o.AddColumns = f.addColumns
@@ -74,7 +80,7 @@ one field, give it the value null in the input.`,
 	flags.BoolVar(&f.o.KeepNewer, "keep-newer", false, "keep a row of the table if its --order-by is larger")
 	flags.Var(base.OneName{Name: &f.o.Deleted}, "deleted",
 		"where this `COLUMN` of the input is true, delete the row instead")
-	flags.BoolVar(&f.o.Partial, "partial", false, "keep the old values of the columns that the input lacks")
+	flags.BoolVar(&f.o.Partial, "partial", false, "keep the old values of the columns and fields that the input lacks")
 	flags.BoolVar(&f.o.InsertOnly, "insert-only", false, "insert the rows with new keys, and replace none")
 	flags.BoolVar(&f.o.UpdateOnly, "update-only", false, "replace the rows with known keys, and insert none")
 	flags.BoolVar(&f.o.InsertNullKeys, "insert-null-keys", false, "insert rows whose key has a NULL; they replace none")
@@ -99,6 +105,10 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 		return err
 	}
 	defer batch.Release()
+	f.chooseOrder(l)
+	if err := f.checkUnevenFields(ctx, l, batch); err != nil {
+		return err
+	}
 	if l.table == nil || l.DryRun {
 		if err := f.checkAndCreate(ctx, l, batch); err != nil {
 			return err
@@ -110,25 +120,40 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	f.o.Progress = l.input.bar.Files
 	done, err := l.table.UpsertWith(ctx, f.o, batch)
 	if err != nil {
-		return f.explain(l, err)
+		return f.explain(l, batch, err)
 	}
 	l.out.countUpsert(done)
 	l.committed(ctx, done.Committed)
 	return nil
 }
 
-// explain is like [load.explain]. With --partial, it doesn't advise --partial=false for a missing field, because that
-// would also erase the columns that the user wants to keep.
-func (f *upsertFlags) explain(l *load, err error) error {
-	if bad, ok := errors.AsType[*live.RowError](err); ok && f.o.Partial {
-		if problem, _, isField := strings.Cut(bad.Reason, "Partial keeps only whole columns"); isField {
-			advised := *bad
-			advised.Reason = withPartial.Replace(problem) +
-				"--partial keeps only whole columns, so add the field, with null to erase the value"
-			err = &advised
+// explain is like [load.explain]. If the input lacks a column that rows need, it names the first row that is no delete.
+func (f *upsertFlags) explain(l *load, batch arrow.RecordBatch, err error) error {
+	bad, ok := errors.AsType[*live.RowError](err)
+	if !ok || bad.Row >= 0 || !slices.Contains(l.lacking(batch.Schema()), bad.Column) {
+		return l.explain(err, 0)
+	}
+	placed := *bad
+	placed.Row = 0
+	for c, column := range batch.Columns() {
+		if deleted, ok := column.(*array.Boolean); ok && strings.EqualFold(batch.ColumnName(c), f.o.Deleted) {
+			for row := 0; row < deleted.Len() && deleted.IsValid(row) && deleted.Value(row); row++ {
+				placed.Row++
+			}
 		}
 	}
-	return l.explain(err, 0)
+	return l.explain(&placed, 0)
+}
+
+// chooseOrder orders strings by their meaning, because JSON has no other way to write a time, and tables that were
+// created from JSON store it so. Only --schema asks for the order of the text.
+func (f *upsertFlags) chooseOrder(l *load) {
+	isText := func(field arrow.Field) bool {
+		return strings.EqualFold(field.Name, f.o.OrderBy) && field.Type.ID() == arrow.STRING
+	}
+	if !slices.ContainsFunc(l.declared, isText) {
+		f.o.CompareText = l.input.Order(f.o.OrderBy).Compare
+	}
 }
 
 // chooseKey uses the declared key if --key is missing: that of the table, or of the table that will be created.
@@ -224,49 +249,8 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		if err == nil && done.RowsDeleted > 0 {
 			return l.refusalOfUpsert(ctx, l.table, batch, f.o.Keys)
 		}
-		return f.explain(l, err)
+		return f.explain(l, batch, err)
 	})
-}
-
-// openTrial returns a table in memory on which an upsert does what it would do on the real one. It has the same columns
-// and rules, and the rows with the keys of the batch. The caller closes it.
-func (f *upsertFlags) openTrial(
-	ctx context.Context, l *load, columns *arrow.Schema, batch arrow.RecordBatch,
-) (*live.Table, error) {
-	zone, err := l.Location()
-	if err != nil {
-		return nil, err
-	}
-	o := live.Options{Zone: zone, NoMaintenance: true}
-	if l.table == nil {
-		return live.Create(ctx, memstore.New(), l.newColumns(columns), l.definition, o)
-	}
-	if columns, err = l.table.Schema(); err != nil {
-		return nil, err
-	}
-	trial, err := live.Create(ctx, memstore.New(), columns, rulesOf(l.table.Head().Metadata), o)
-	if err != nil {
-		return nil, err
-	}
-	keys := columnsOf(batch, f.o.Keys)
-	defer keys.Release()
-	if _, err := trial.AppendStream(ctx, live.AppendOptions{}, l.table.Scan(ctx, live.Query{Keys: keys})); err != nil {
-		trial.Close()
-		return nil, err
-	}
-	return trial, nil
-}
-
-// rulesOf returns the part of a table's definition that decides which rows and changes it takes.
-func rulesOf(m *action.Metadata) live.Definition {
-	d := live.Definition{PartitionBy: m.PartitionColumns, Properties: map[string]string{}}
-	for key, value := range m.Configuration {
-		if key == property.AppendOnly || key == "delta.columnMapping.mode" ||
-			strings.HasPrefix(key, property.ConstraintPrefix) {
-			d.Properties[key] = value
-		}
-	}
-	return d
 }
 
 // columnsOf returns the named columns of a batch. The caller releases the result.

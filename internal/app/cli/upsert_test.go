@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// editSchema replaces a text in the schema of the table t. Only other engines declare defaults and NOT NULL fields.
+func (s sandbox) editSchema(old, replacement string) {
+	const first = "t/_delta_log/00000000000000000000.json"
+	escape := strings.NewReplacer(`"`, `\"`).Replace
+	text, err := os.ReadFile(first)
+	if err != nil || !strings.Contains(string(text), escape(old)) {
+		s.Fatalf("%s lacks %s: %v", text, old, err)
+	}
+	s.write(first, []byte(strings.Replace(string(text), escape(old), escape(replacement), 1)))
+	for _, name := range s.files() {
+		if strings.HasSuffix(name, ".crc") && os.Remove(name) != nil { // it has the old schema
+			s.Fatalf("can't remove %s", name)
+		}
+	}
+}
+
+func TestUpsertOrdersStringsByTheirMeaning(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl":   `{"id":1,"at":"9"}`,
+		"twice.jsonl": `{"id":1,"at":"10"}` + "\n" + `{"id":1,"at":"8"}`,
+		"mixed.jsonl": `{"id":2,"at":"1"}` + "\n" + `{"id":1,"at":"soon"}`,
+	})
+	const upsert = "upsert t --key id --order-by at "
+	s.run(upsert+"twice.jsonl --create", exitDone)
+	s.run(upsert+"old.jsonl --keep-newer", exitDone, "updated 0")
+	for _, flag := range []string{"", "--dry-run"} {
+		s.run(upsert+"mixed.jsonl --keep-newer "+flag, exitError,
+			`mixed.jsonl: row 2, key id = 1: column at has "10" and "soon"`, "--schema")
+	}
+	s.has("id,at 1,10")
+	s.run(upsert+"twice.jsonl --keep-newer --schema 'at string'", exitDone)
+	s.has("id,at 1,8")
+}
+
+func TestUpsertChecksOnlyWhatItWrites(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl": `{"id":1,"code":"a","s":{"a":1,"b":1}}` + "\n" + `{"id":2,"code":"b","s":{"a":2,"b":2}}`,
+		"changes.jsonl": `{"id":1,"at":1,"gone":"true"}` + "\n" + `{"id":2,"at":1,"code":"long","s":{"a":null}}` +
+			"\n" + `{"id":2,"at":2,"code":"c","s":{"a":3}}`,
+		"new.jsonl": `{"id":2,"s":{"a":4}}` + "\n" + `{"id":3,"s":{"a":4}}`,
+		"long.csv":  "id,code\n2,long\n",
+	})
+	s.run("append t old.jsonl --create --schema 'code varchar(2), s struct<a:int,b:int>'", exitDone)
+	s.editSchema(`"a","type":"integer","nullable":true`, `"a","type":"integer","nullable":false`)
+	s.editSchema(`"b","type":"integer","nullable":true`, `"b","type":"integer","nullable":false`)
+	s.run("upsert t --key id changes.jsonl --order-by at --deleted gone --partial", exitDone)
+	for _, flag := range []string{"", "--dry-run"} {
+		s.run("upsert t --key id new.jsonl --partial "+flag, exitError, "new.jsonl: row 2", "s.b", "NOT NULL")
+		s.run("upsert t --key id long.csv --partial "+flag, exitError, "long.csv: row 1", "code", "4 characters")
+	}
+	s.has(`id,code,s 2,c,"{""a"":3,""b"":2}"`)
+	s.run("upsert u --key code changes.jsonl --insert-null-keys --create --schema 'code varchar(2)'", exitError,
+		"changes.jsonl: row 2", "4 characters")
+}
+
+func TestDeletesNeedOnlyTheirKey(t *testing.T) {
+	const gone = `{"id":1,"gone":true}` + "\n"
+	s := newSandbox(t, map[string]string{
+		"old.csv":       "id,name,n\n1,ann,1\n2,bo,2\n",
+		"changes.jsonl": gone + `{"id":2,"name":"bea","n":3}`,
+		"lacking.jsonl": gone + `{"id":3,"n":3}`,
+	})
+	s.run("append t old.csv --create --schema 'name string not null'", exitDone)
+	s.editSchema(`"n","type":"long","nullable":true,"metadata":{}`,
+		`"n","type":"long","nullable":true,"metadata":{"CURRENT_DEFAULT":"7"}`)
+	for _, flag := range []string{"--dry-run", "", "--partial"} {
+		s.run("upsert t --key id --deleted gone lacking.jsonl "+flag, exitError,
+			"lacking.jsonl: row 2", "column name", "NOT NULL")
+		s.run("upsert t --key id --deleted gone changes.jsonl "+flag, exitDone)
+	}
+	s.has("id,name,n 2,bea,3")
+}
+
+func TestJSONGetsTheValuesOfItsFolders(t *testing.T) {
+	s := newSandbox(t, nil)
+	if err := os.MkdirAll("in/site=oslo", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	s.write("in/site=oslo/a.jsonl", []byte(`{"id":1}`+"\n"+`{"id":2,"site":"rome"}`))
+	s.run("append t in --format jsonl --create", exitDone)
+	s.run("upsert t in --format jsonl --key site,id", exitDone, "updated 2")
+	s.has("id,site 1,oslo 2,rome")
+}
+
+func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl":      `{"id":1,"n":1,"s":{"a":1,"b":1}}` + "\n" + `{"id":2,"n":2,"s":{"a":2,"b":2}}`,
+		"fields.jsonl":   `{"id":1,"n":1,"s":{"a":3,"b":3}}` + "\n" + `{"id":2,"n":2,"s":{"a":3}}`,
+		"harmless.jsonl": `{"id":1,"s":{"a":1,"b":1}}` + "\n" + `{"id":3,"s":{"a":3}}`,
+		"twice.jsonl":    `{"id":4,"at":1,"s":{"a":1,"b":1}}` + "\n" + `{"id":4,"at":2,"s":{"a":3}}`,
+		"before.jsonl":   `{"id":1,"n":1,"gone":true}` + "\n" + `{"id":2}`,
+		"n.jsonl":        `{"id":1,"n":5}`,
+		"id.jsonl":       `{"id":2}`,
+	})
+	s.run("append t old.jsonl --create", exitDone)
+	for _, upsert := range []string{"upsert t --key id --partial ", "upsert t --key id --partial --dry-run "} {
+		s.run(upsert+"fields.jsonl", exitError, "the field s.b", "id = 2")
+		s.run(upsert+"twice.jsonl --order-by at", exitError, "the field s.b", "id = 4")
+		s.run(upsert+"before.jsonl --deleted gone", exitError, `only 0 of 1 rows have the key "n"`)
+		s.run(upsert+"n.jsonl id.jsonl", exitError, `id.jsonl: only 0 of 1 rows have the key "n"`)
+		s.run(upsert+"harmless.jsonl", exitDone)
+	}
+	s.run("upsert t --key id fields.jsonl", exitDone) // as Spark writes NULL
+	s.run("read t --where 'id = 2' --format jsonl", exitDone, `"s":{"a":3,"b":null}`)
+}

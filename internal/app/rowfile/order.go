@@ -1,0 +1,204 @@
+package rowfile
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/deltaskip/deltaskip/records"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// An Order compares the strings of a column by their meaning. It reads numbers and times as CSV does. It looks only at
+// the two values, so the result doesn't depend on other rows, and also holds for the rows of a table.
+type Order struct {
+	column string
+	values dialect
+	zone   *time.Location // of local times; nil if the user gave none
+}
+
+// Order returns the order of a column of strings.
+func (r *Reader) Order(column string) *Order {
+	values := dialect{decimalMark: r.o.CSV.DecimalMark, dateOrder: r.o.CSV.DateOrder, firstYear: r.o.CSV.FirstYear}
+	values.columnOrder = func(byte) *dateEvidence { return nil } // a date has to show its own order
+	return &Order{column, values, r.o.Zone}
+}
+
+// Compare returns a result like that of [strings.Compare]. It fails if the order of two texts is in doubt. It is safe
+// for concurrent use.
+func (o *Order) Compare(a, b string) (int, error) {
+	a = strings.TrimSpace(a)
+	b = strings.TrimSpace(b)
+	if a == b || a == "" || b == "" { // an empty text is the smallest, like NULL
+		return strings.Compare(a, b), nil
+	}
+	if order, ok := compareClocks(a, b); ok {
+		return order, nil
+	}
+	first := o.read(a)
+	second := o.read(b)
+	both := func(kinds ...kind) bool { return first.is(kinds...) && second.is(kinds...) }
+	switch {
+	case both(fraction):
+		return compareNumbers(first.text, second.text), nil
+	case both(instant), both(localTime):
+		return first.compareTime(second), nil
+	case both(instant, localTime):
+		return 0, o.doubt(a, b, "only one has a time zone, so add --zone")
+	case both(freeText, missing):
+		return strings.Compare(a, b), nil
+	case both(freeText, fraction) && len(a) == len(b): // codes of one width, such as 0f and 10
+		return strings.Compare(a, b), nil
+	case both(localNumber) && haveOneForm(a, b):
+		return strings.Compare(a, b), nil
+	case first.is(ambiguousDate) || second.is(ambiguousDate):
+		return 0, o.doubt(a, b, dateOrderAdvice)
+	}
+	return 0, o.doubt(a, b, "write all values as plain numbers, or as times such as 2026-01-31T12:00:00Z")
+}
+
+func (o *Order) doubt(a, b, advice string) error {
+	name := schema.QuoteName(o.column)
+	return fmt.Errorf("column %s has %.60q and %.60q, whose order is unclear: %s; or order them as text with %s",
+		name, a, b, advice, schemaFlag(name+" string"))
+}
+
+// A meaning is what a text stands for. Every number has the kind fraction, and a date is a time.
+type meaning struct {
+	kind kind
+	text string    // of a number or a time, in its plain form
+	time time.Time // without the digits below a microsecond
+}
+
+func (m meaning) is(kinds ...kind) bool { return slices.Contains(kinds, m.kind) }
+
+func (o *Order) read(text string) meaning {
+	plain, _ := o.values.number(text) // it is empty after an error
+	switch n, isNumber := splitNumber(plain); {
+	case isNumber && n.hasExponent && !n.hasPoint && len(n.whole) > 1: // 12e4 is more likely hexadecimal
+		return meaning{kind: freeText}
+	case isNumber:
+		return meaning{kind: fraction, text: plain}
+	case len(text) > len("null") && !strings.ContainsFunc(text, isNoLetterOrDigit): // it saves the slow checks below
+		return meaning{kind: freeText}
+	}
+	if m, ok := o.readTime(text); ok {
+		return m
+	}
+	switch k := o.values.classify(text); k {
+	case missing, localNumber, ambiguousDate:
+		return meaning{kind: k}
+	case date, localTime, instant, reversedDate, localDate, slotOrInstant:
+		return meaning{kind: localDate} // it looks like a time, but can't be read
+	}
+	return meaning{kind: freeText}
+}
+
+func isNoLetterOrDigit(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+func (o *Order) readTime(text string) (meaning, bool) {
+	iso, _ := o.values.time(text) // it is empty after an error
+	if len(iso) < len(time.DateOnly) {
+		return meaning{}, false
+	}
+	t, err := records.ParseTime(iso, records.JSONOptions{Zone: cmp.Or(o.zone, time.UTC), TruncateTimes: true})
+	m := meaning{kind: localTime, text: iso, time: t}
+	if hasZone := strings.ContainsAny(iso[len(time.DateOnly):], "+-ZzU"); hasZone || o.zone != nil {
+		m.kind = instant
+	}
+	return m, err == nil
+}
+
+func (m meaning) compareTime(other meaning) int {
+	if order := m.time.Compare(other.time); order != 0 {
+		return order
+	}
+	return strings.Compare(fractionOf(m.text), fractionOf(other.text))
+}
+
+// fractionOf returns the digits of a time's fraction of a second, without the zeros at their end.
+func fractionOf(iso string) string {
+	mark := strings.IndexAny(iso, ".,")
+	if mark < 0 {
+		return ""
+	}
+	digits, _ := cutDigits(iso[mark+1:])
+	return strings.TrimRight(digits, "0")
+}
+
+// compareNumbers compares two texts that splitNumber takes. Rounding never reverses an order, so only numbers that
+// become the same double need exact arithmetic.
+func compareNumbers(a, b string) int {
+	first, _ := strconv.ParseFloat(a, 64) // beyond the range, it is infinite
+	second, _ := strconv.ParseFloat(b, 64)
+	if first != second {
+		return cmp.Compare(first, second)
+	}
+	var x, y big.Rat
+	x.SetString(a)
+	y.SetString(b)
+	return x.Cmp(&y)
+}
+
+// haveOneForm reports whether two numbers in a local form are not negative, and differ only in their digits.
+func haveOneForm(a, b string) bool {
+	form := strings.Map(func(r rune) rune {
+		if '0' <= r && r <= '9' {
+			return '0'
+		}
+		return r
+	}, a)
+	rest, ok := cutForm(b, form)
+	return ok && rest == "" && !strings.ContainsAny(a, "-−(")
+}
+
+// compareClocks compares two times that begin as in ISO 8601, and end with the same text, such as an offset or the name
+// of a zone. It reports false for all others. It parses nothing, so the most common values are cheap.
+func compareClocks(a, b string) (order int, ok bool) {
+	clockA, endA := cutClock(a)
+	clockB, endB := cutClock(b)
+	if clockA == "" || clockB == "" || endA != endB || hasTwelveHours(endA) {
+		return 0, false
+	}
+	for i := 0; order == 0 && i < max(len(clockA), len(clockB)); i++ {
+		order = cmp.Compare(digitAt(clockA, i), digitAt(clockB, i))
+	}
+	return order, true
+}
+
+// cutClock splits a text after its date and time. The first part is empty if the text doesn't begin with them.
+func cutClock(text string) (clock, end string) {
+	end, ok := cutForm(text, "0000-00-00T00:00")
+	if !ok {
+		end, ok = cutForm(text, "0000-00-00 00:00")
+	}
+	if !ok {
+		return "", text
+	}
+	if afterSeconds, ok := cutForm(end, ":00"); ok {
+		end = afterSeconds
+		if end != "" && (end[0] == '.' || end[0] == ',') {
+			_, end = cutDigits(end[1:])
+		}
+	}
+	return text[:len(text)-len(end)], end
+}
+
+// hasTwelveHours reports whether the text after a time may begin with AM or PM.
+func hasTwelveHours(end string) bool {
+	end = strings.TrimLeftFunc(end, unicode.IsSpace)
+	return len(end) >= len("AM") && strings.ContainsAny(end[:1], "AaPp") && strings.ContainsAny(end[1:2], "Mm.")
+}
+
+// digitAt returns the value of a digit. Separators and the places beyond the text count as 0.
+func digitAt(text string, i int) byte {
+	if i >= len(text) || text[i]-'0' > 9 {
+		return 0
+	}
+	return text[i] - '0'
+}
