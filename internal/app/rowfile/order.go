@@ -84,7 +84,7 @@ func (o *Order) read(text string) meaning {
 		return meaning{kind: freeText}
 	case isNumber:
 		return meaning{kind: fraction, text: plain}
-	case len(text) > len("null") && !strings.ContainsFunc(text, isNoLetterOrDigit): // it saves the slow checks below
+	case isIdentifier(text): // it saves the slow checks below
 		return meaning{kind: freeText}
 	}
 	if m, ok := o.readTime(text); ok {
@@ -99,7 +99,15 @@ func (o *Order) read(text string) meaning {
 	return meaning{kind: freeText}
 }
 
-func isNoLetterOrDigit(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+// isIdentifier reports whether the first word of a text has both letters and digits, as in most UUIDs and hashes. No
+// time begins so.
+func isIdentifier(text string) bool {
+	endsWord := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	if end := strings.IndexFunc(text, endsWord); end >= 0 {
+		text = text[:end]
+	}
+	return strings.ContainsFunc(text, unicode.IsLetter) && strings.ContainsFunc(text, unicode.IsDigit)
+}
 
 func (o *Order) readTime(text string) (meaning, bool) {
 	iso, _ := o.values.time(text) // it is empty after an error
