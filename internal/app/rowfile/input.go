@@ -89,7 +89,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 		}
 	}
 	if format != CSV && !reflect.ValueOf(in.o.CSV).IsZero() {
-		in.o.Note("The flags for CSV have no effect on input in the format " + string(format) + ".")
+		in.o.Note("The flags for CSV have no effect on the values of input in the format " + string(format) + ".")
 	}
 	needsWhole := format == Parquet || format == Arrow && begins(head, arrowFileMagic) // their index is at the end
 	if needsWhole && c.whole == nil {

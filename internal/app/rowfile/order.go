@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/big"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,7 +51,7 @@ func (o *Order) Compare(a, b string) (int, error) {
 		return first.compareTime(second), nil
 	case both(instant, localTime):
 		return 0, o.doubt(a, b, "only one has a time zone, so add --zone")
-	case both(freeText, missing):
+	case both(freeText, missing) && !countsAgainstText(a, b):
 		return strings.Compare(a, b), nil
 	case both(freeText, fraction) && len(a) == len(b): // codes of one width, such as 0f and 10
 		return strings.Compare(a, b), nil
@@ -90,6 +91,9 @@ func (o *Order) read(text string) meaning {
 	if m, ok := o.readTime(text); ok {
 		return m
 	}
+	if timeWithWeekday.MatchString(text) {
+		return meaning{kind: localDate}
+	}
 	switch k := o.values.classify(text); k {
 	case missing, localNumber, ambiguousDate:
 		return meaning{kind: k}
@@ -97,6 +101,26 @@ func (o *Order) read(text string) meaning {
 		return meaning{kind: localDate} // it looks like a time, but can't be read
 	}
 	return meaning{kind: freeText}
+}
+
+// timeWithWeekday matches the times of mail and HTTP, which are not read.
+var timeWithWeekday = regexp.MustCompile(`^(?i:mon|tue|wed|thu|fri|sat|sun)\pL*,? .*\d:\d\d`)
+
+// countsAgainstText reports whether two texts first differ in a number that gives them the other order, as in v9 and
+// v10. Texts of one width are codes, whose digits are no numbers.
+func countsAgainstText(a, b string) bool {
+	if len(a) == len(b) {
+		return false
+	}
+	start := 0 // of the digits in which they differ
+	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
+		if a[i]-'0' > 9 {
+			start = i + 1
+		}
+	}
+	first, _ := cutDigits(a[start:])
+	second, _ := cutDigits(b[start:])
+	return first != "" && second != "" && compareNumbers(first, second) == strings.Compare(b, a)
 }
 
 // isIdentifier reports whether the first word of a text has both letters and digits, as in most UUIDs and hashes. No
