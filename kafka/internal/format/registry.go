@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
 
 // ErrRegistry matches failures of the schema registry. They say nothing about the message: try it again later.
@@ -28,10 +29,11 @@ const (
 	// a wrong id would cost a request, and Confluent Cloud allows 75 a second.
 	missingTime = time.Minute
 
-	// A request that the registry has throttled is repeated after pauses that double.
-	firstPause = 100 * time.Millisecond
-	lastPause  = 4 * time.Second
+	maxThrottled = 8 // requests for one schema, before the failure is reported
 )
+
+// throttleWaits are the waits after the registry has throttled a request.
+var throttleWaits = retry.Waits{First: 100 * time.Millisecond, Longest: 4 * time.Second}
 
 // A schemaID names a schema in a registry, by a number or by a GUID. Numbers are unique only within a context, which
 // the registry finds by the subject.
@@ -186,20 +188,19 @@ func (d *Decoder) fetchBy(ctx context.Context, id schemaID) (sr.SubjectSchema, e
 // patiently repeats a request while the registry throttles it or is silent. Its errors match [ErrRegistry].
 func patiently[T any](ctx context.Context, s *hedge.Sender, request func(context.Context) (T, error)) (T, error) {
 	r := hedge.Request{Name: "the schema registry", Repeat: hedge.IfSilent}
-	for pause := firstPause; ; pause *= 2 {
-		found, err := hedge.Do(ctx, s, r, request)
-		if err == nil {
-			return found, nil
-		}
-		answer, answered := errors.AsType[*sr.ResponseError](err)
-		if !answered || answer.StatusCode != http.StatusTooManyRequests || pause > lastPause {
-			return found, fmt.Errorf("%w: %w", ErrRegistry, err)
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done(): // the next request fails
-		}
+	var found T
+	send := func() (err error) {
+		found, err = hedge.Do(ctx, s, r, request)
+		return err
 	}
+	mayRepeat := func(err error, failures int) bool {
+		answer, answered := errors.AsType[*sr.ResponseError](err)
+		return answered && answer.StatusCode == http.StatusTooManyRequests && failures < maxThrottled
+	}
+	if err := throttleWaits.Repeat(ctx, send, mayRepeat); err != nil {
+		return found, fmt.Errorf("%w: %w", ErrRegistry, err)
+	}
+	return found, nil
 }
 
 // parse parses a schema after those that it refers to.
