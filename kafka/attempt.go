@@ -122,7 +122,7 @@ func (a *attempt) begin(ctx context.Context, t topic) (*builder, map[int32]kgo.O
 		return at.Offset <= a.progress.of(a.offsetApp(at.Partition)) // committed meanwhile
 	})
 
-	if err := b.findAbsences(ctx); err != nil {
+	if err := b.checkTombstones(ctx); err != nil {
 		return nil, nil, err
 	}
 

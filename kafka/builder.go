@@ -70,8 +70,8 @@ type builder struct {
 	outdated    outdated                // the last schema from before a migration
 	marks       map[int32]*mark
 	partitioner kgo.TopicPartitioner
-	lagging     map[int32]bool  // partitions that have yet to reach their ends in topic
-	absences    map[int32]int64 // the last offsets of the partitions whose tombstones may be gone
+	lagging     map[int32]bool // partitions that have yet to reach their ends in topic
+	unfilled    []string       // partition columns whose fields no message has had
 	held        held
 	recalled    *recall // nil unless events have arrived late
 	replaying   bool    // the messages are dead letters, or follow them
@@ -82,7 +82,7 @@ type builder struct {
 	moving  *mark
 	unmoved mark
 
-	hasSeenUnchanged, hasSeenKey, hasSeenOtherKey, hasSeenSeveral bool
+	hasSeenUnchanged, hasSeenOtherKey bool
 
 	batch     *batch
 	rows      *records.JSONBuilder // has the rows of batch
@@ -118,6 +118,7 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 		}
 		columns = a.columns
 		b.properties = a.head.Metadata.Configuration
+		b.unfilled = a.partitionsFromMessages()
 	}
 	b.fullBytes = a.fullBatchBytes()
 	if b.addsColumns {
@@ -182,7 +183,6 @@ func (b *builder) addMessage(ctx context.Context, m *kgo.Record) error {
 			b.batch.oldest = m.Timestamp
 		}
 	}
-	b.checkGap(m)
 	b.batch.last[m.Partition] = m.Offset
 	b.batch.epochs[m.Partition] = m.LeaderEpoch
 	if len(b.lagging) > 0 && m.Offset+1 >= b.topic.ends[m.Partition].Offset {
@@ -210,7 +210,10 @@ func (b *builder) flushIfFull(ctx context.Context) error {
 
 // addRow adds the row of a message. The error is a [misfit] or errWait, or else it ends the attempt.
 func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
-	if reason := b.refused[positionOf(m)]; reason != nil {
+	switch reason := b.refused[positionOf(m)].(type) {
+	case doubt:
+		return b.allowAt(ctx, m, reason) // only a loss that isn't accepted is refused
+	case error:
 		return misfit{reason}
 	}
 	b.moving = b.marks[m.Partition]
@@ -238,6 +241,8 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 		return err
 	}
 	b.claim(e)
+	b.expectLargeValues(e)
+	b.noticePartitionFields(e.Row)
 	if e.Op == "u" && e.OldKey != nil { // no delete event will come for the old key
 		x.Deleted = true
 		x.key = hashKey(e.OldKey)
@@ -331,6 +336,12 @@ func (b *builder) flush(ctx context.Context) error {
 		}
 	}
 	if b.table != nil {
+		if err := b.checkPartitionFields(full); err != nil {
+			return err
+		}
+		if err := b.checkLargeValues(ctx, full); err != nil {
+			return err
+		}
 		b.decoder.Settle()
 		if err := b.checkBatch(ctx, full); err != nil {
 			return err

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -33,7 +34,6 @@ func TestCapturedEvents(t *testing.T) {
 		file      string
 		unwrapped bool
 		warning   string // what the sink has to say
-		differs   bool   // the events can't show the database's rows
 		stop      string
 	}{
 		{file: "types", warning: "interval.handling.mode"},
@@ -48,11 +48,6 @@ func TestCapturedEvents(t *testing.T) {
 		{file: "truncate"},
 		{file: "unwrap-deleted", unwrapped: true},
 		{file: "unwrap-toast", unwrapped: true},
-		{file: "key-differs", differs: true, warning: "the key of the messages is tenant,id"},
-		{file: "new-snapshot", differs: true, warning: "a new snapshot has begun"},
-		{file: "no-schemas", differs: true, warning: "schemas.enable"},
-		{file: "null-becomes-default", differs: true, warning: "replace.null.with.default"},
-		{file: "toast-real-array", differs: true, warning: "REPLICA IDENTITY FULL"},
 		{file: "infinity", stop: "set --infinity"},
 		{file: "rename-column", stop: "--rename-column 'v=name'"},
 		{file: "timestamp-to-timestamptz", stop: "--change-type 'v timestamp' --rewrite"},
@@ -69,9 +64,7 @@ func TestCapturedEvents(t *testing.T) {
 				return
 			}
 			r.drain()
-			if !c.differs {
-				r.equals(rows)
-			}
+			r.equals(rows)
 			if c.warning != "" {
 				r.warned(c.warning)
 			} else {
@@ -81,12 +74,46 @@ func TestCapturedEvents(t *testing.T) {
 	}
 }
 
+// Invariant 7.
+func TestCapturedLosses(t *testing.T) {
+	for _, c := range []struct {
+		file, loss, text string
+		stopped          []string // the rows; nil if there is no table
+	}{
+		{"key-differs", "key-differs", "Set --key tenant,id", nil},
+		{"no-schemas", "no-schemas", "schemas.enable=true", nil},
+		{"null-becomes-default", "replaced-nulls", "replace.null.with.default=false", []string{}},
+		{"toast-real-array", "erased-values", "REPLICA IDENTITY FULL", []string{`{"id":1,"v":1}`}},
+		{"new-snapshot", "stale-rows", "--prune-by-snapshot", []string{`{"id":1,"v":0}`, `{"id":2,"v":0}`}},
+	} {
+		t.Run(c.file, func(t *testing.T) {
+			messages, _ := readCapture(c.file)
+			r := newMirror(t, 1)
+			r.produce(messages...)
+			r.stopsAt(c.loss, c.text)
+			switch {
+			case c.stopped == nil:
+				_, err := deltaskip.Open(t.Context(), r.table, deltaskip.Options{})
+				if !errors.Is(err, deltaskip.ErrNoTable) {
+					t.Errorf("the sink has created a table: %v", err)
+				}
+			case len(c.stopped) == 0:
+				expect(t, rowsOf(t, r.table))
+			default:
+				r.equals(c.stopped)
+			}
+			r.accept(c.loss)
+		})
+	}
+}
+
 func TestSettingsMakeCapturedEventsExact(t *testing.T) {
 	t.Run("the key of the message", func(t *testing.T) {
 		messages, rows := readCapture("key-differs")
 		r := newMirror(t, 1)
-		r.Keys, r.KeyFromMessage = nil, true
 		r.produce(messages...)
+		r.start().fails(kafka.ErrLoss, "--key-from-message")
+		r.Keys, r.KeyFromMessage = nil, true
 		r.drain()
 		r.equals(rows)
 		if key := open(t, r.table).Head().Metadata.Configuration["deltaskip.keys"]; key != "tenant,id" {
@@ -137,7 +164,7 @@ func readCapture(name string) (messages []*kgo.Record, rows []string) {
 			record := &kgo.Record{Partition: m.Partition, Key: withSchema(key, m.Key), Headers: debeziumHeaders()}
 			record.Value = withSchema(columns, m.Value)
 			if columns != "" && bytes.HasPrefix(m.Value, []byte(`{"op"`)) {
-				record.Value = withSchema(envelopeFields(columns), m.Value)
+				record.Value = withSchema(envelopeFields(columns, sourceField), m.Value)
 			}
 			for name, value := range m.Headers {
 				record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
@@ -163,9 +190,14 @@ func withSchema(fields string, payload []byte) []byte {
 	return fmt.Appendf(nil, `{"schema":{"type":"struct","fields":%s},"payload":%s}`, fields, payload)
 }
 
-func envelopeFields(columns string) string {
+// sourceField declares the part of an envelope that shows whether the converter replaces nulls.
+const sourceField = `{"field":"source","type":"struct","fields":[` +
+	`{"field":"snapshot","type":"string","optional":true,"default":"false"}]}`
+
+func envelopeFields(columns string, more ...string) string {
 	row := `"type":"struct","fields":` + columns
-	return `[{"field":"before",` + row + `},{"field":"after",` + row + `}]`
+	fields := append([]string{`{"field":"before",` + row + `}`, `{"field":"after",` + row + `}`}, more...)
+	return "[" + strings.Join(fields, ",") + "]"
 }
 
 func partitionsOf(messages []*kgo.Record) (n int32) {

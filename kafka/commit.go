@@ -133,6 +133,8 @@ func (a *attempt) draftDefaults(rows arrow.RecordBatch) (arrow.RecordBatch, erro
 
 func hasDefault(f arrow.Field) bool { return f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 }
 
+func isGenerated(f arrow.Field) bool { return f.Metadata.FindKey("delta.generationExpression") >= 0 }
+
 // checkPartitionValues warns if no row of a batch has a value in a partition column.
 func (a *attempt) checkPartitionValues(rows arrow.RecordBatch, extras []extra) {
 	isWritten := func(x extra) bool { return !x.Deleted }
@@ -145,24 +147,16 @@ func (a *attempt) checkPartitionValues(rows arrow.RecordBatch, extras []extra) {
 	}
 }
 
-// checkCounts warns if updates that lack values have become new rows, or if inserts have replaced rows. The result only
-// has counts, so other rows in the batch can hide that.
+// checkCounts warns if inserts have replaced rows. The result only has counts, so other rows can hide that.
 func (a *attempt) checkCounts(result deltaskip.ChangeResult, extras []extra) {
-	var whole, replacing int64
+	var replacing int64
 	for _, x := range extras {
-		if !x.Deleted && len(x.Unchanged) == 0 {
-			whole++
-		}
 		if !x.isNew {
 			replacing++
 		}
 	}
 	if result.RowsUpdated > replacing {
-		a.warnOnce(missedDeletes)
-	}
-	if result.RowsInserted-result.RowsUpdated > whole {
-		a.warnOnce("an update left a large value unchanged, and the table had no row to take it from, so it is NULL: " +
-			"take a new snapshot, or set REPLICA IDENTITY FULL on the source table")
+		a.warnOnce(replacingInsert)
 	}
 }
 

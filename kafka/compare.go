@@ -45,7 +45,13 @@ func (b *builder) compare(
 	if err != nil {
 		return nil, err
 	}
-	stored, err := b.storedRows(ctx, claims, claimed)
+	var columns []string
+	for _, f := range b.columns {
+		if slices.ContainsFunc(claims, func(c claim) bool { return hasName(c.columns, f.Name) }) {
+			columns = append(columns, f.Name)
+		}
+	}
+	stored, err := b.storedRows(ctx, claimed, columns)
 	if err != nil {
 		return nil, fmt.Errorf("reading rows to check them: %w", err)
 	}
@@ -155,14 +161,14 @@ func writtenRow(full *batch, row int, columns []string) (textRow, error) {
 	return textsOf(full.rows, row, slices.DeleteFunc(slices.Clone(columns), isUnchanged))
 }
 
-// storedRows reads the claimed rows from the table, and returns them by the texts of their keys.
+// storedRows reads some columns of the table's rows that have the keys of wanted. It returns them by the texts of their
+// keys.
 func (b *builder) storedRows(
-	ctx context.Context, claims []claim, claimed arrow.RecordBatch,
+	ctx context.Context, wanted arrow.RecordBatch, columns []string,
 ) (map[string]textRow, error) {
-	q := deltaskip.Query{Keys: b.keyColumns(claimed)}
+	q := deltaskip.Query{Keys: b.keyColumns(wanted)}
 	for _, f := range b.columns {
-		isClaimed := slices.ContainsFunc(claims, func(c claim) bool { return hasName(c.columns, f.Name) })
-		if isClaimed || hasName(b.config.Keys, f.Name) {
+		if hasName(columns, f.Name) || hasName(b.config.Keys, f.Name) {
 			q.Columns = append(q.Columns, f.Name)
 		}
 	}

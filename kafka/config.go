@@ -56,8 +56,11 @@ type Config struct {
 	// AppID names the offsets in the table: partition 3 is the application "AppID-3". The default is that of
 	// kafka-delta-ingest, "kafka_delta_ingest".
 	AppID string
-	// SkipLost continues with the oldest message if retention has deleted messages that the table lacks. It continues
-	// at the table's offset if other messages have replaced some that the table has.
+	// AcceptLoss names the kinds of wrong rows that the sink may write, out of [Losses]. It logs each kind once. At any
+	// other kind, it stops.
+	AcceptLoss []string
+	// SkipLost accepts the loss "lost-messages". The sink continues with the oldest message if retention has deleted
+	// messages that the table lacks, and at the table's offset if other messages have replaced some that the table has.
 	SkipLost bool
 	// SessionTimeout is how long the partitions of a killed instance wait for another one; 0 means 30 seconds.
 	SessionTimeout time.Duration
@@ -153,7 +156,7 @@ func (c *Config) Complete() error {
 	case c.Interval < 0 || c.SessionTimeout < 0 || c.BatchBytes < 0 || c.CacheBytes < 0 || c.DiskBytes < 0:
 		return errors.New("durations and sizes can't be negative")
 	}
-	return nil
+	return c.checkLosses()
 }
 
 // upserts reports whether rows replace those with the same keys.

@@ -25,6 +25,7 @@ type deletion struct {
 	position stamp
 	trace    trace
 	message  position
+	isWhole  bool  // the event has had the values of the row, so the source leaves out none
 	version  int64 // if the row has moved to another key, the table has its last values in this version
 }
 

@@ -1,6 +1,8 @@
 // Package kafka is for Go programs that keep Delta tables in step with Kafka topics, exactly once. Call [New] and
 // [Sink.Run] to write one topic to one table. [NewFleet] runs a sink for each of many topics.
 //
+// A sink stops with [ErrLoss] before it commits rows that it can see to be wrong. [Config.AcceptLoss] lets it go on.
+//
 // The command deltaskip-kafka does the same without a program of your own. docs/kafka.md is the manual of both.
 package kafka
 
@@ -35,6 +37,8 @@ package kafka
 //     and caches of all tables have one bound each.
 //  5. No goroutine is left after [Sink.Run].
 //  6. A table that fails, hangs or stops doesn't keep the others from their messages.
-//  7. Where events show that a mirror may differ from its database, the sink follows, stops or warns.
+//  7. Where the sink can see that a commit may make rows wrong, it stops before that commit, and again after each
+//     start, unless that loss is accepted: see losses.go. It only warns of rows that are wrong already, as after a
+//     migration without events, because a stop would keep out the snapshot that repairs them.
 //  8. Drift is noted only on proof, before the event that proves it is committed. It lasts until the table has no row
 //     from before a later snapshot or truncation.

@@ -21,6 +21,7 @@ func TestDriftLastsUntilAllRowsAreReplaced(t *testing.T) {
 			snapshot(r)
 		},
 		"by a snapshot, and a delete by hand": func(r *mirrorRig) {
+			r.AcceptLoss = []string{"stale-rows"}
 			snapshot(r)
 			r.drain()
 			if r.log.has("the drift has ended") || !r.log.has("a snapshot corrects rows") {

@@ -17,6 +17,9 @@ var (
 	// ErrMisfit means that a message doesn't fit the table, and that there is no table for dead letters. The messages
 	// before it are committed.
 	ErrMisfit = errors.New("a message doesn't fit the table")
+	// ErrLoss means that the next commit may make rows wrong. The error names the setting to change, and the name by
+	// which [Config.AcceptLoss] accepts the loss.
+	ErrLoss = errors.New("rows would be wrong")
 	// ErrOffsetsLost means that the topic no longer has the messages that follow those in the table.
 	ErrOffsetsLost = errors.New("the topic has lost messages")
 	// ErrOtherTopic means that the offsets in the table belong to another topic, or to an earlier one of this name.
@@ -71,7 +74,8 @@ type newColumns []arrow.Field
 func (newColumns) Error() string { return "the table lacks columns" }
 
 // refusals are messages whose rows broke a rule of the table, such as a constraint, with the reason for each. Only the
-// commit finds them, and by then the batch no longer has the messages. The next attempt treats them as misfits.
+// commit finds them, and by then the batch no longer has the messages. The next attempt treats them as misfits,
+// or stops at them if the reason is a [doubt].
 type refusals map[position]error
 
 func (r refusals) Error() string { return fmt.Sprintf("the table rejects %d rows", len(r)) }

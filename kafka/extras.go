@@ -31,6 +31,10 @@ type extra struct {
 	isNew       bool   // the source had no row with this key
 	resent      bool   // the row may lose against the one that the table has
 
+	// These are for large.go.
+	needsRow bool     // the row takes values from the one that it replaces
+	blank    []string // columns whose values the event may have left out
+
 	// These control an upsert, and are not stored.
 	Deleted   bool
 	Unchanged []string
@@ -95,8 +99,11 @@ func (s *Sink) extraColumns(forUpsert bool) []extraColumn {
 
 // isOwnColumn reports whether a column is one that the sink writes, or did with other settings.
 func (c *Config) isOwnColumn(name string) bool {
-	isDate := c.DateFrom != "" && strings.EqualFold(name, c.DateColumn)
-	return isDate || strings.HasPrefix(name, "kafka_") || strings.HasPrefix(name, "debezium_")
+	return c.isDateColumn(name) || strings.HasPrefix(name, "kafka_") || strings.HasPrefix(name, "debezium_")
+}
+
+func (c *Config) isDateColumn(name string) bool {
+	return c.DateFrom != "" && strings.EqualFold(name, c.DateColumn)
 }
 
 // ownColumns returns the columns of the table whose values come from the sink.

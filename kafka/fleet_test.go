@@ -311,7 +311,7 @@ func TestTruncationIsNoticedAtEachStart(t *testing.T) {
 		r.start().fails(kafka.ErrOffsetsLost, "truncated at offset 2, after the sink had read up to 3")
 	}
 	expect(t, rowsOf(t, r.table), ids(0, 4)...)
-	r.SkipLost = true
+	r.AcceptLoss = []string{"lost-messages"}
 	r.drain()
 	expect(t, rowsOf(t, r.table), ids(0, 6)...)
 }

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -52,7 +53,6 @@ func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 // key, and would replace each other.
 func (b *builder) refuseLostKey(ctx context.Context, e *event) error {
 	if len(e.message.Key) > 0 {
-		b.hasSeenKey = true
 		return nil
 	}
 	isChange := e.Debezium && !e.Tombstone && slices.Contains([]string{"", "r", "c", "u", "d"}, e.Op)
@@ -62,9 +62,13 @@ func (b *builder) refuseLostKey(ctx context.Context, e *event) error {
 		return b.stop(ctx, e, "the message has no key, so the source table has no primary key any more. If some "+
 			"columns are still unique, name them in --key in place of --key-from-message, and start again. "+
 			"Otherwise, write a log of changes to a new table")
-	case b.hasSeenKey:
-		b.warnOnce("the messages have lost their key, so the source table has no primary key any more. " +
-			"Rows that agree in --key replace each other: make sure that those columns stay unique")
+	case b.source.HasOwnKey:
+		return b.allowAt(ctx, e.message, doubt{
+			loss: lostKey,
+			reason: "the messages have lost their key, so the source table has no primary key any more, and rows " +
+				"that agree in --key would replace each other",
+			remedy: "Unless those columns stay unique, write a log of changes to a new table",
+		})
 	}
 	return nil
 }
@@ -83,13 +87,19 @@ func (b *builder) checkKey(ctx context.Context, e *event) error {
 	if err != nil {
 		return errorAt(e.message, err)
 	}
-	if len(names) > 0 && !sameNames(names, b.config.Keys) {
-		b.hasSeenOtherKey = true
-		b.warnf("--key is %s, but the key of the messages is %s. Different rows of the source may be merged into one, "+
-			"and deletes may be missed: set --key %[2]s or --key-from-message, and write a new table",
-			strings.Join(b.config.Keys, ","), strings.Join(names, ","))
+	e.hasOwnKey = sameNames(names, b.config.Keys)
+	if len(names) == 0 || e.hasOwnKey {
+		return nil
 	}
-	return nil
+	b.hasSeenOtherKey = true
+	key := strings.Join(names, ",")
+	return b.allowAt(ctx, e.message, doubt{
+		loss: keyDiffers,
+		reason: fmt.Sprintf("--key is %s, but the key of the messages is %s, so different rows of the source may be "+
+			"merged into one, and deletes may be missed", strings.Join(b.config.Keys, ","), key),
+		remedy: fmt.Sprintf("Set --key %s or --key-from-message. "+
+			"If rows were merged already, take a new snapshot", key),
+	})
 }
 
 func (b *builder) checkTakenKey(e *event) error {

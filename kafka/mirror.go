@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,11 +17,14 @@ import (
 // why it may not. Each event passes these steps before its row joins a batch:
 //
 //	keys.go       is the table's key that of the message?
+//	settings.go   does the event show a setting of the connector that falsifies values?
 //	order.go      where does the event stand among the others, and is it outdated?
 //	recall.go     has the source deleted the row since?
 //	fields.go     has the source changed its columns?  (types.go: their types, defaults.go: the values of old rows)
-//	snapshots.go  does the event begin or end a snapshot, or truncate the table?
+//	snapshots.go  does the event begin or end a snapshot, or truncate the table?  (stale.go: the rows it lacks)
+//	missed.go     does the event show that a delete is missing?
 //	moves.go      has the row changed its key?
+//	large.go      does the row keep the large values that the event lacks?
 //	check.go      does the table have the row that the event has changed?  (drift.go: what follows if it doesn't)
 //
 // notes.go keeps what must outlast the process, reread.go finds the rest in the topic, and replay.go applies dead
@@ -34,12 +38,13 @@ type mirror struct {
 	textDates    bool // the column for Config.DateFrom is a string
 
 	deletes      recentDeletes
+	maxRecalled  int       // tests lower it
 	trustedSince time.Time // messages from before this time are not checked, because they may lack their predecessors
 	assigned     time.Time // when the sink got its partitions
 	hasStarted   bool      // an attempt has begun
 	replayed     map[int32]bool
 	shownDrift   string   // the last warning of drift; empty if there is none
-	warnings     sync.Map // the texts that were logged
+	warnings     sync.Map // the texts and the accepted losses that were logged
 }
 
 // warnOnce logs a warning, unless the sink has done so before.
@@ -70,6 +75,7 @@ type event struct {
 	resent   bool  // the connector has sent it before
 	wentBack bool  // its partition has had a later commit, so it may be a repetition that went unnoticed
 
+	hasOwnKey   bool // the key of its message is --key
 	isFirstTime bool // it is a change that the connector has surely not sent before
 	isOutdated  bool // the source has changed its columns since
 }
@@ -104,7 +110,10 @@ func (b *builder) decode(ctx context.Context, m *kgo.Record) (*event, error) {
 	if e.Debezium || b.mirror.hasPositions {
 		e.identify()
 	}
-	return e, b.checkKey(ctx, e)
+	if err := b.checkKey(ctx, e); err != nil {
+		return nil, err
+	}
+	return e, b.checkSettings(ctx, e)
 }
 
 // identify sets what an event's message alone says about its key and its position.
@@ -130,13 +139,15 @@ func (b *builder) follow(ctx context.Context, e *event) error {
 	if err := b.followSource(ctx, e); err != nil {
 		return err
 	}
-	if err := b.place(e); err != nil {
+	if err := b.place(ctx, e); err != nil {
 		return err
 	}
 	if err := b.skipIfDeleted(ctx, e); err != nil {
 		return err
 	}
-	b.checkPartition(e)
+	if err := b.checkPartition(ctx, e); err != nil {
+		return err
+	}
 	b.noticeKeySchema(e.message)
 	if e.Op == "t" {
 		return b.truncate(ctx, e)
@@ -148,27 +159,16 @@ func (b *builder) follow(ctx context.Context, e *event) error {
 		return err
 	}
 	b.checkInsert(e)
+	if err := b.checkDeletes(ctx, e); err != nil {
+		return err
+	}
 	return b.followMove(ctx, e)
 }
 
-const missedDeletes = "an insert shows that the table had a row which the source no longer had. Unless the connector " +
-	"has just resent events, it leaves out TRUNCATE or deletes: set skipped.operations=none, don't drop deletes " +
-	"in a transformation, and take a new snapshot with --prune-by-snapshot"
-
-// checkInsert warns if an insert shows that a delete is missing. The commit looks at the rows of earlier batches.
-func (b *builder) checkInsert(e *event) {
-	// Without a place in the log, an event that is sent again seems to be ahead.
-	e.isNew = e.Op == "c" && e.isAhead && e.own.Log != "" && !b.othersLag(e.message.Partition)
-	partition, hasRow := b.batch.keys[e.key]
-	if e.isNew && hasRow && partition == e.message.Partition {
-		b.warnOnce(missedDeletes)
-	}
-	if e.OldKey == nil || e.Op == "u" || e.resent || len(b.topic.ends) > 1 || b.mirror.deletes.incomplete {
-		return
-	}
-	if _, isDeleted := b.mirror.deletes.of(hashKey(e.OldKey)); !isDeleted {
-		b.warnOnce(missedDeletes)
-	}
+// mayBeDone reports whether the table may have had the effect of an event already, and that of later ones.
+func (b *builder) mayBeDone(e *event) bool {
+	hasSnapshot := b.source.Snapshot.Start != stamp{}
+	return e.mayBeOld() || hasSnapshot && e.own.Log != "" && b.source.Snapshot.mayInclude(e)
 }
 
 // askForPositions gives the table a column for positions, if it is new or may get new columns.
@@ -188,26 +188,27 @@ func (b *builder) askForPositions(ctx context.Context, e *event) error {
 	return errSchemaChanged // the next attempt adds the column
 }
 
-// followSource notices events of more than one table of the source.
+// followSource notes the source table, and stops at an event of another one.
 func (b *builder) followSource(ctx context.Context, e *event) error {
-	if e.Source == nil || e.Source.Table == "" || e.Source.Table == b.source.Table {
+	if e.Source == nil {
 		return nil
 	}
 	note := b.source
-	if note.Table == "" {
-		note.Table = e.Source.Table
-		return b.recordSource(ctx, note)
+	note.Table = cmp.Or(note.Table, e.Source.Table)
+	note.HasOwnKey = note.HasOwnKey || e.hasOwnKey
+	isOther := e.Source.Table != "" && e.Source.Table != note.Table
+	if isOther && !b.hasTold(severalTables) {
+		err := b.allowAt(ctx, e.message, doubt{
+			loss: severalTables,
+			reason: fmt.Sprintf("the topic has events of several source tables, such as %s and %s, whose rows "+
+				"replace each other if their keys are equal", note.Table, e.Source.Table),
+			remedy: "Unless the keys are distinct, or the table was renamed, give each its own topic and a new table",
+		})
+		if err != nil {
+			return err
+		}
 	}
-	if !b.hasSeenSeveral {
-		b.hasSeenSeveral = true
-		b.warnf("the topic has events of several source tables, such as %s and %s, whose rows replace each other if "+
-			"their keys are equal. Unless the keys are distinct, or the table was renamed, give each its own topic",
-			note.Table, e.Source.Table)
-	}
-	if note.Several {
-		return nil
-	}
-	note.Several = true
+	note.Several = note.Several || isOther
 	return b.recordSource(ctx, note)
 }
 

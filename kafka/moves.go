@@ -33,6 +33,9 @@ func (b *builder) followMove(ctx context.Context, e *event) error {
 	if e.Delete {
 		return b.rememberDelete(ctx, e)
 	}
+	if err := b.checkMovedValues(ctx, e); err != nil {
+		return err
+	}
 	isInsert := e.Op == "c" || e.Op == "r"
 	switch {
 	case len(e.Unchanged) == 0 || e.OldKey == nil && !isInsert:
@@ -64,6 +67,36 @@ func (b *builder) followMove(ctx context.Context, e *event) error {
 	})
 }
 
+// checkMovedValues stops at the insert of a moved row if it may lack a value for which it has no usable placeholder.
+func (b *builder) checkMovedValues(ctx context.Context, e *event) error {
+	if e.Placeholder != "" {
+		return b.allowAt(ctx, e.message, doubt{
+			loss:   missingValues,
+			reason: fmt.Sprintf("a row has changed its key, and MySQL has left out the value of %q", e.Placeholder),
+			remedy: "Set binlog_row_image=FULL" + forSentMessages,
+		})
+	}
+	if e.OldKey == nil || len(e.Blank) == 0 || e.resent || b.hasTold(erasedValues) {
+		return nil
+	}
+	if d, isDeleted := b.mirror.deletes.of(hashKey(e.OldKey)); isDeleted && d.isWhole {
+		return nil
+	}
+	if err := b.commitNow(ctx); err != nil {
+		return err
+	}
+	old, _, err := b.lastRow(ctx, e.OldKey, deletion{position: e.position, version: b.table.Head().Version})
+	if err != nil {
+		return err
+	}
+	for _, name := range b.columnsNamed(e.Blank) {
+		if value := string(old[name]); value != "" && value != "null" && value != "[]" {
+			return b.allowAt(ctx, e.message, erasedValue(name))
+		}
+	}
+	return nil
+}
+
 func lacksValue(e *event) error {
 	return misfit{fmt.Errorf("the event lacks the value of %q, and the table has no row to take it from: "+
 		"set REPLICA IDENTITY FULL on the source table, or lob.enabled=true for Oracle", e.Unchanged[0])}
@@ -77,7 +110,8 @@ func (b *builder) rememberDelete(ctx context.Context, e *event) error {
 		return nil
 	}
 	d := deletion{position: e.position, trace: e.trace, message: positionOf(e.message)}
-	if e.NewKey != nil && !b.movesWholeRow(ctx, e) {
+	d.isWhole = e.NewKey != nil && b.decoder.HasOldValues(&e.Event)
+	if e.NewKey != nil && !b.movesWholeRow(ctx, e, d.isWhole) {
 		if _, changed := b.batch.keys[e.key]; changed {
 			if err := b.flush(ctx); err != nil {
 				return err
@@ -97,30 +131,38 @@ func (b *builder) rememberDelete(ctx context.Context, e *event) error {
 // arrivals are the messages of one poll.
 type arrivals struct {
 	messages [][]*kgo.Record
-	whole    map[uint64]bool // by [hashMove], whether an insert has all values; nil until it is needed
+	inserts  map[uint64]movedInsert // by [hashMove]; nil until it is needed
+}
+
+// A movedInsert describes the insert of a row that had another key.
+type movedInsert struct {
+	isWhole   bool // it has no placeholder
+	hasBlanks bool // it may lack a value nevertheless, unless the source leaves out none
 }
 
 // movesWholeRow reports whether the insert that belongs to a delete surely lacks no value.
-func (b *builder) movesWholeRow(ctx context.Context, deletion *event) bool {
+func (b *builder) movesWholeRow(ctx context.Context, deletion *event, hasOldValues bool) bool {
 	if deletion.Source.IsMySQL() {
 		return true
 	}
 	if deletion.own.Log == "" {
 		return false // two moves between the same keys would look alike
 	}
-	if b.arrivals.whole == nil {
-		b.arrivals.whole = map[uint64]bool{}
+	if b.arrivals.inserts == nil {
+		b.arrivals.inserts = map[uint64]movedInsert{}
 		decoder := b.newSilentDecoder()
 		for _, m := range slices.Concat(b.arrivals.messages...) {
 			if !format.HasOldKey(m) {
 				continue
 			}
 			if e, err := peek(ctx, decoder, m); err == nil {
-				b.arrivals.whole[hashMove(e.OldKey, e.Key, e.own)] = len(e.Unchanged) == 0
+				insert := movedInsert{isWhole: len(e.Unchanged) == 0, hasBlanks: len(e.Blank) > 0}
+				b.arrivals.inserts[hashMove(e.OldKey, e.Key, e.own)] = insert
 			}
 		}
 	}
-	return b.arrivals.whole[hashMove(deletion.Key, deletion.NewKey, deletion.own)]
+	insert := b.arrivals.inserts[hashMove(deletion.Key, deletion.NewKey, deletion.own)]
+	return insert.isWhole && (hasOldValues || !insert.hasBlanks)
 }
 
 // movedRow returns the row that an insert has moved, or nil if the table has it under its new key already. It returns
@@ -153,9 +195,17 @@ func (b *builder) movedRow(ctx context.Context, e *event) (jsonRow, error) {
 		return nil, errWait
 	case row == nil:
 		return nil, lacksValue(e)
-	case !isDeleted:
-		b.warnOnce("a row has changed its key, and the delete of its old key hasn't arrived, so its large values " +
-			"may be outdated: set REPLICA IDENTITY FULL on the source table")
+	case isDeleted:
+		return row, nil
+	}
+	err = b.allowAt(ctx, e.message, doubt{
+		loss: staleValues,
+		reason: "a row has changed its key, and the delete of its old key hasn't arrived, so its large values may " +
+			"be outdated",
+		remedy: "If another instance lags, start again when it has caught up. " + setFullIdentity + forSentMessages,
+	})
+	if err != nil {
+		return nil, err
 	}
 	return row, nil
 }
@@ -188,8 +238,17 @@ func (b *builder) lastRow(ctx context.Context, key []byte, d deletion) (jsonRow,
 	return nil, 0, nil
 }
 
-// rowAt returns the row with a key in a version, or nil.
-func (b *builder) rowAt(ctx context.Context, key []byte, version int64) (jsonRow, error) {
+// hasRow commits the batch, and reports whether the table has a row with a key.
+func (b *builder) hasRow(ctx context.Context, key []byte) (bool, error) {
+	if err := b.commitNow(ctx); err != nil {
+		return false, err
+	}
+	row, err := b.rowAt(ctx, key, b.table.Head().Version)
+	return row != nil, err
+}
+
+// keyBatch returns the key of an event as the keys of a query.
+func (b *builder) keyBatch(key []byte) (arrow.RecordBatch, error) {
 	isOther := func(f arrow.Field) bool { return !hasName(b.config.Keys, f.Name) }
 	columns := arrow.NewSchema(slices.DeleteFunc(slices.Clone(b.columns), isOther), nil)
 	keys, err := records.NewJSONBuilder(columns, b.config.jsonOptions())
@@ -199,7 +258,16 @@ func (b *builder) rowAt(ctx context.Context, key []byte, version int64) (jsonRow
 	if err := keys.Add(key); err != nil {
 		return nil, misfit{fmt.Errorf("the key %s: %w", key, err)}
 	}
-	q := deltaskip.Query{Keys: keys.NewBatch(), Limit: 1}
+	return keys.NewBatch(), nil
+}
+
+// rowAt returns the row with a key in a version, or nil.
+func (b *builder) rowAt(ctx context.Context, key []byte, version int64) (jsonRow, error) {
+	keys, err := b.keyBatch(key)
+	if err != nil {
+		return nil, err
+	}
+	q := deltaskip.Query{Keys: keys, Limit: 1}
 	if version != b.table.Head().Version { // the newest version is in memory
 		q.Version = &version
 	}

@@ -32,6 +32,9 @@ type sourceNote struct {
 	Snapshot snapshotNote `json:"snapshot,omitzero"` // the newest one
 	Floor    stamp        `json:"floor,omitzero"`    // a truncation has undone all events before it
 
+	HasOwnKey bool   `json:"hasOwnKey,omitempty"` // --key has been the key of its messages
+	Defaulted string `json:"defaulted,omitempty"` // a column in which rows have a default that may stand for NULL
+
 	// These are Start and Sent of the last snapshot that has removed rows.
 	Pruned     stamp `json:"pruned,omitzero"`
 	PrunedSent int64 `json:"prunedSent,omitempty"`
@@ -71,17 +74,21 @@ func (a *attempt) loadNotes(ctx context.Context) (notes, error) {
 		if err := a.checkNotes(ctx); err != nil {
 			return notes{}, err
 		}
-		a.warnf("the table's directory lacks the file %s, so the sink doesn't know the source's earlier columns, "+
-			"snapshots and truncations. If the table was copied, copy that file too, and start again. Otherwise, "+
-			"take a new snapshot if the source has had one of these lately", name)
-		return notes{}, nil
+		return notes{}, a.allow(doubt{
+			loss: lostNotes,
+			reason: fmt.Sprintf("the table's directory lacks the file %s, so the sink doesn't know the source's "+
+				"earlier columns, snapshots and truncations", name),
+			remedy: "If the table was copied, copy that file too. Otherwise, only a new snapshot can repair " +
+				"what the sink misses",
+		})
 	}
 	if err != nil {
 		return notes{}, fmt.Errorf("reading the sink's notes: %w", err)
 	}
 	var n notes
 	if err := json.Unmarshal(text, &n); err != nil {
-		return notes{}, fatalf("the sink can't read its file %s in the table's directory: %w. Delete it", name, err)
+		return notes{}, fatalf("the sink can't read its file %s in the table's directory: %w. "+
+			"Delete it, and set --accept-loss %s", name, err, lostNotes)
 	}
 	return n, nil
 }

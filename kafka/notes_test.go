@@ -55,17 +55,6 @@ func TestNotesOfAnEarlierRelease(t *testing.T) {
 	r.start().fails(kafka.ErrMisfit, "changed the type and unit")
 }
 
-func TestMissingNotesAreReported(t *testing.T) {
-	r := newMirror(t, 1)
-	r.change("c", `{"id":1}`)
-	r.drain()
-	check(r.table.Delete(t.Context(), r.notesFiles()[0]))
-	r.change("c", `{"id":2}`)
-	r.drain()
-	r.equals(ids(1, 3))
-	r.warned("the table's directory lacks the file _deltaskip_kafka/")
-}
-
 // Each column needs its own conversion.
 func TestNewUnitsOfTwoColumns(t *testing.T) {
 	r := newMirror(t, 1)

@@ -387,26 +387,6 @@ func TestSlowStorePausesFetching(t *testing.T) {
 	}
 }
 
-func TestTombstonesThatMayBeGoneAreReported(t *testing.T) {
-	for millis, warning := range map[string]string{"0": "delete.retention.ms", "86400000": ""} {
-		t.Run(millis, func(t *testing.T) {
-			r := newMirror(t, 1)
-			must(kadm.NewClient(r.producer).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
-				{Name: "cleanup.policy", Value: new("compact")},
-				{Name: "delete.retention.ms", Value: new(millis)},
-			}, topic))
-			r.change("c", `{"id":1}`)
-			r.drain()
-			r.change("d", `{"id":1}`)
-			r.produce(&kgo.Record{Key: []byte(`{"id":1}`)})
-			r.change("c", `{"id":2}`)
-			r.broker.Compact()
-			r.drain()
-			r.warned(strings.Fields(warning)...)
-		})
-	}
-}
-
 // The brokers refuse the session timeout, so the sink only checks its settings. That records the topic in the table.
 func TestStartDoesNotWaitForMaintenance(t *testing.T) {
 	r := newRig(t, 1)

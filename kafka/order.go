@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"strings"
 	"time"
 
@@ -165,7 +166,7 @@ func (k *mark) advance(own stamp) bool {
 }
 
 // place sets the position of an event, and returns errSkip if a truncation or a snapshot has undone it.
-func (b *builder) place(e *event) error {
+func (b *builder) place(ctx context.Context, e *event) error {
 	k := b.marks[e.message.Partition]
 	var commit int64
 	if e.Source != nil && e.Source.Snapshot == "" && e.Op != "r" && !b.source.Several {
@@ -212,30 +213,32 @@ func (b *builder) place(e *event) error {
 	k.deletedAt = e.position
 	k.key = e.key
 
-	if b.isUndone(e) {
-		return errSkip
-	}
-	return nil
+	return b.skipIfUndone(ctx, e)
 }
 
-// isUndone reports whether an event is from before a truncation, or before a snapshot that has removed rows.
+// skipIfUndone returns errSkip if an event is from before a truncation, or before a snapshot that has removed rows.
 //
 // A transaction that was open when the snapshot began has earlier places in the log, and may have an earlier time,
 // although the snapshot lacks it. So an event that the connector has sent after the snapshot still takes effect. In
 // MySQL, a transaction gets its places when it commits, so this can't happen.
-func (b *builder) isUndone(e *event) bool {
+func (b *builder) skipIfUndone(ctx context.Context, e *event) error {
 	if e.own.surelyBefore(b.source.Floor) || e.own.Sent > 0 && e.own.surelyBefore(b.source.Pruned) {
-		return true
+		return errSkip
 	}
 	isPlacedAfter := !e.position.before(b.source.Pruned) && (!b.replaying || b.followsPruning(e))
 	if isPlacedAfter || !e.own.surelyBefore(b.source.Pruned) {
-		return false
+		return nil
 	}
-	if !e.Tombstone && !e.resent && (e.Sent == 0 || b.source.PrunedSent == 0) {
-		b.warnOnce("the sink skips events that seem older than a snapshot. Without the envelope's ts_ms, it can't " +
-			"tell them from those of a transaction that the snapshot lacks: take another one")
+	if e.Tombstone || e.resent || e.Sent != 0 && b.source.PrunedSent != 0 {
+		return errSkip
 	}
-	return true
+	stop := b.allowAt(ctx, e.message, doubt{
+		loss: skippedEvents,
+		reason: "an event seems older than a snapshot, and would be skipped. Without the envelope's ts_ms, the sink " +
+			"can't tell it from one of a transaction that the snapshot lacks",
+		remedy: "Keep ts_ms in the connector's transformations" + forSentMessages,
+	})
+	return cmp.Or(stop, errSkip)
 }
 
 // followsPruning reports whether the connector has sent an event after the last snapshot that has removed rows.
@@ -249,27 +252,31 @@ func (b *builder) hasMovedOn(m *kgo.Record) bool {
 	return partitions > 1 && m.Key != nil && b.partitioner.Partition(m, partitions) != int(m.Partition)
 }
 
-// checkPartition warns if the key of an event has moved to another partition, and the sink may have missed something
-// of the newer events there.
-func (b *builder) checkPartition(e *event) {
+// checkPartition looks for an event whose key has moved to another partition, which may have newer events. Without
+// positions, the table stops. With them, the sink warns if it may have missed something of the newer events.
+func (b *builder) checkPartition(ctx context.Context, e *event) error {
 	b.hasSeenUnchanged = b.hasSeenUnchanged || len(e.Unchanged) > 0
 	knowsOthers := !b.othersWrite() && !b.lacksMarks && !b.topic.mayLackTombstones(e.message.Timestamp)
 	isExact := b.mirror.hasPositions && knowsOthers && !b.hasSeenUnchanged
 	if b.replaying || !b.hasMovedOn(e.message) {
-		return
+		return nil
 	}
 	b.distrustBacklog()
 	if isExact {
-		return
+		return nil
 	}
 	if !b.mirror.hasPositions {
-		b.warnOnce("keys are in other partitions than before, so an old event may overwrite a newer one: " +
-			"set --source-columns to order events by their positions, and take a new snapshot")
-		return
+		return b.allowAt(ctx, e.message, doubt{
+			loss:   unorderedEvents,
+			reason: "keys are in other partitions than before, so an old event may overwrite a newer one",
+			remedy: "Set --source-columns to order events by their positions. If the table has newer events " +
+				"already, also take a new snapshot",
+		})
 	}
 	b.warnOnce("keys are in other partitions than before, and their older events arrive late. These may bring back " +
 		"a deleted row, or miss a large value that a newer event left unchanged: " +
 		"take a new snapshot with --prune-by-snapshot. Add partitions only while the sink has no lag")
+	return nil
 }
 
 // A commit stores the mark of a partition in three txn actions, whose versions can only grow:

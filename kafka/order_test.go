@@ -160,6 +160,7 @@ func TestNoteFencesOtherInstances(t *testing.T) {
 
 func TestSeveralSourceTables(t *testing.T) {
 	r := newMirror(t, 1)
+	r.AcceptLoss = []string{"several-tables"}
 	r.change("c", `{"id":1}`)
 	r.name = "returns"
 	r.change("c", `{"id":2}`)
@@ -294,6 +295,7 @@ func TestRowsOfAnotherTopicAreNotRemoved(t *testing.T) {
 // The test does what the warning says.
 func TestWarningOfASnapshotHasThePredicate(t *testing.T) {
 	r := newMirror(t, 1)
+	r.AcceptLoss = []string{"stale-rows"}
 	r.change("c", `{"id":1}`)
 	r.produce(r.snapshot(`{"id":2}`, `{"id":3}`)...)
 	r.drain()
@@ -347,6 +349,7 @@ func TestRowKeepsItsValuesUnderANewKey(t *testing.T) {
 	})
 	t.Run("the source has no primary key", func(t *testing.T) {
 		r := newMirror(t, 1)
+		r.AcceptLoss = []string{"no-schemas"}
 		r.send(`{"op":"c","after":{"id":1,"v":"one"}}`,
 			`{"op":"u","before":{"id":1,"v":"one"},"after":{"id":2,"v":`+unavailable+`}}`)
 		r.drain()
@@ -368,13 +371,6 @@ func TestInsertOfAnExistingKeyIsReported(t *testing.T) {
 			r.warned("skipped.operations=none")
 		})
 	}
-}
-
-func TestUpdateWithoutItsRowIsReported(t *testing.T) {
-	r := newMirror(t, 1)
-	r.change("u", `{"id":1,"v":`+unavailable+`}`)
-	r.drain()
-	r.warned("the table had no row to take it from")
 }
 
 func TestKeyFromMessage(t *testing.T) {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -18,6 +19,7 @@ const (
 type recall struct {
 	deletes map[uint64]trace // by the hashes of their keys
 	since   int64            // in microseconds
+	limit   int              // of the deletes
 	isFull  bool             // it lacks some
 	used    time.Time
 }
@@ -25,7 +27,7 @@ type recall struct {
 func (r *recall) add(e *event) {
 	last, ok := r.deletes[e.key]
 	switch {
-	case !ok && len(r.deletes) >= maxRecalled:
+	case !ok && len(r.deletes) >= r.limit:
 		r.isFull = true
 	case !ok || !e.trace.precedes(last):
 		r.deletes[e.key] = e.trace
@@ -57,11 +59,21 @@ func (b *builder) skipIfDeleted(ctx context.Context, e *event) error {
 	if last, ok := b.recalled.deletes[e.key]; ok && e.trace.precedes(last) {
 		return errSkip
 	}
-	if b.recalled.isFull {
-		b.warnf("events arrive late or again, after more than %d deletes, so they may bring back deleted rows: "+
-			"take a new snapshot with --prune-by-snapshot", maxRecalled)
+	if !b.recalled.isFull {
+		return nil
 	}
-	return nil
+	if e.resent || !b.hasMovedOn(e.message) {
+		b.warnf("events arrive again, after more than %d deletes, so deleted rows may come back until those "+
+			"deletes arrive again, too", b.recalled.limit)
+		return nil
+	}
+	return b.allowAt(ctx, e.message, doubt{
+		loss: lateEvents,
+		reason: fmt.Sprintf("keys have moved to other partitions, and their older events arrive after more than %d "+
+			"deletes, so they may bring back deleted rows", b.recalled.limit),
+		remedy: "Add partitions only while the sink has no lag. Now, only a new snapshot with --prune-by-snapshot " +
+			"can remove those rows",
+	})
 }
 
 // mayPrecedeForgotten reports whether a forgotten delete may be a newer event of an event's key.
@@ -87,7 +99,7 @@ func (b *builder) recallDeletes(ctx context.Context, since int64) error {
 	}
 	b.config.Logger.Info("events arrive late or again: reading the deletes that followed them",
 		"since", time.UnixMicro(since).UTC())
-	r := &recall{deletes: map[uint64]trace{}, since: since}
+	r := &recall{deletes: map[uint64]trace{}, since: since, limit: b.mirror.maxRecalled}
 	for partition, first := range offsets {
 		last, inBatch := b.batch.last[partition]
 		if !inBatch {

@@ -86,18 +86,22 @@ func peek(ctx context.Context, decoder *format.Decoder, m *kgo.Record) (*event, 
 	return e, nil
 }
 
-func (b *builder) fetchAgain(ctx context.Context, partition int32, first, last int64) iter.Seq2[*kgo.Record, error] {
+// fetchAgain yields the messages of a partition from one offset to another. more overrides options of the client.
+func (b *builder) fetchAgain(
+	ctx context.Context, partition int32, first, last int64, more ...kgo.Opt,
+) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		if first > last {
 			return
 		}
 		start := map[int32]kgo.Offset{partition: kgo.NoResetOffset().At(first)}
-		client, err := b.fleet.newClient(
+		options := []kgo.Opt{
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{b.config.Topic: start}),
 			kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.KeepControlRecords(),
 			kgo.FetchMaxBytes(maxFetchBytes),
-		)
+		}
+		client, err := b.fleet.newClient(append(options, more...)...)
 		if err != nil {
 			yield(nil, err)
 			return

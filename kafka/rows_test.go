@@ -92,6 +92,7 @@ func TestNullNeedsNoColumn(t *testing.T) {
 func TestUnchangedValueOfAColumnThatIsNewInTheBatch(t *testing.T) {
 	r := newRig(t, 1)
 	r.Format, r.Keys, r.NewFields, r.Schema = kafka.Debezium, []string{"id"}, kafka.Add, columns("id bigint, n int")
+	r.AcceptLoss = []string{"no-schemas"}
 	r.send(`{"op":"c","after":{"id":1,"n":1,"note":"long"}}`,
 		`{"op":"u","after":{"id":1,"n":2,"note":"__debezium_unavailable_value"}}`)
 	r.drain()
@@ -330,6 +331,7 @@ func TestDebeziumFeed(t *testing.T) {
 func TestDebeziumWithoutKeysIsALogOfChanges(t *testing.T) {
 	r := newRig(t, 1)
 	r.Format = kafka.Debezium
+	r.AcceptLoss = []string{"no-schemas"}
 	r.send(`{"op":"r","after":{"id":1}}`, `{"op":"d","before":{"id":1},"after":null}`)
 	r.produce(&kgo.Record{Key: []byte(`{"id":1}`)})
 	s := r.start()

@@ -29,7 +29,7 @@ type Sink struct {
 	nextCleanUp      time.Time
 	isProbing        bool
 	hasExplainedRate bool
-	skipsEpochs      bool // SkipLost has passed a truncation, so the table's epochs would only report it again
+	skipsEpochs      bool // the sink has passed a truncation, so the table's epochs would only report it again
 }
 
 // New returns a sink. It sends no request.
@@ -55,6 +55,7 @@ func (s *Sink) Handler() http.Handler { return s.fleet.Handler() }
 func (f *Fleet) newSink(topic string) *Sink {
 	s := &Sink{fleet: f, config: f.config.Config, monitor: &monitor{metrics: f.health.metrics}}
 	s.overwritten = make(chan error, 1)
+	s.mirror.maxRecalled = maxRecalled
 	s.config.Topic = topic
 	s.config.Logger = s.config.Logger.With("topic", topic)
 	if !f.config.hasOneTopic() {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ type snapshotNote struct {
 	Start    stamp `json:"start"`              // none of its rows has a smaller position
 	Sent     int64 `json:"sent,omitempty"`     // when the connector sent one of them, in microseconds
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
+	HasFirst bool  `json:"hasFirst,omitempty"` // the sink has seen its first row
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
 }
 
@@ -212,21 +212,21 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	beginsAgain := isFirst(marker) && (e.own.Log == "" || s.Sent > 0 && e.Sent > s.Sent)
 	isOther := s.Start == stamp{} || e.own.Log != s.Start.Log || beginsAgain
 	// A sink that joins a snapshot in its middle may find its first rows in the table, without positions.
-	prunes := b.config.PruneBySnapshot && !note.Several && (isFirst(marker) || isOther && isLast(marker))
+	isWhole := isFirst(marker) || isLast(marker) && (isOther || s.HasFirst)
+	prunes := b.config.PruneBySnapshot && !note.Several && isWhole
 	switch {
 	case isOther && e.own.before(s.Start):
 		return nil // another partition has got to a newer snapshot
 	case isOther:
 		*s = snapshotNote{Start: e.own, Sent: e.Sent}
-		if !b.config.PruneBySnapshot || note.Several {
-			if err := b.warnOfOldRows(ctx, e.own, isFirst(marker) || isLast(marker)); err != nil {
-				return err
-			}
-		}
 	case e.own.before(s.Start):
 		s.Start = e.own
 	}
+	if err := b.checkStaleRows(ctx, e, *s, isOther); err != nil {
+		return err
+	}
 	s.Prunes = s.Prunes || prunes
+	s.HasFirst = s.HasFirst || isFirst(marker)
 	s.Complete = s.Complete || isLast(marker)
 	if b.config.PruneBySnapshot && isLast(marker) && !s.Prunes {
 		b.warnOnce("the first row of the snapshot hasn't arrived. If it never does, the table keeps the rows that " +
@@ -237,36 +237,6 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 
 const sharedTable = "Since the table has had rows of other source tables or topics, the snapshot removes no rows. " +
 	"To be rid of them, write a new table"
-
-// warnOfOldRows warns if the table has rows from before a snapshot that won't remove them. isWhole is set if the
-// table can't have rows of this snapshot without positions.
-func (b *builder) warnOfOldRows(ctx context.Context, start stamp, isWhole bool) error {
-	if err := b.lastCommit.wait(); err != nil {
-		return err
-	}
-	isShared, err := b.isShared(ctx)
-	if err != nil {
-		return err
-	}
-	var older deltaskip.Query
-	remedy := "Set --prune-by-snapshot, and take another one"
-	switch {
-	case isShared:
-		remedy = sharedTable
-	case isWhole && b.mirror.hasPositions:
-		older.Where = olderThan("<", start)
-		remedy = fmt.Sprintf("If it has all rows, and the sink has written them, run: deltaskip delete TABLE "+
-			"--where %q. --prune-by-snapshot does that for later snapshots", older.Where)
-	}
-	rows, err := b.table.Count(ctx, older)
-	text := start.String()
-	isOlder := func(x extra) bool { return x.Position < text }
-	if rows > 0 || slices.ContainsFunc(b.batch.extras, isOlder) {
-		b.config.Logger.Warn("a new snapshot has begun. The table keeps the rows that the source deleted while the " +
-			"connector wasn't reading. " + remedy)
-	}
-	return err
-}
 
 // pruneIfDue removes the rows that a complete snapshot lacks. If a partition lags, its rows of the snapshot come back
 // when they arrive.

@@ -2,9 +2,12 @@ package kafka
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip"
 )
 
 // A compacted topic removes a delete for good, some time after its tombstone. All that is left is a gap in the offsets,
@@ -15,38 +18,61 @@ func (t *topic) mayLackTombstones(since time.Time) bool {
 	return t.dropsTombstones && time.Since(since).Milliseconds() >= t.tombstoneMillis
 }
 
-// findAbsences notes the lagging partitions that had their last commits longer ago than the topic keeps tombstones.
-func (b *builder) findAbsences(ctx context.Context) error {
-	if !b.topic.dropsTombstones || b.table == nil || !b.hasKeys() || len(b.lagging) == 0 {
+// checkTombstones stops if compaction has removed messages while the sink was away for longer than the topic keeps
+// tombstones. It runs before the attempt commits anything, because a commit would hide the absence from the next one.
+func (b *builder) checkTombstones(ctx context.Context) error {
+	if !b.topic.dropsTombstones || b.table == nil || !b.hasKeys() || len(b.lagging) == 0 || b.hasTold(lostTombstones) {
 		return nil
 	}
 	txns, err := b.table.LastBatches(ctx)
 	if err != nil {
 		return err
 	}
-	b.absences = map[int32]int64{}
 	for partition := range b.lagging {
 		txn := txns[b.offsetApp(partition)]
-		if txn == nil || txn.LastUpdated == nil {
+		if txn == nil || txn.LastUpdated == nil || !b.topic.mayLackTombstones(time.UnixMilli(*txn.LastUpdated)) {
 			continue
 		}
-		if b.topic.mayLackTombstones(time.UnixMilli(*txn.LastUpdated)) {
-			b.absences[partition] = b.progress.of(b.offsetApp(partition))
+		rows, err := b.table.Count(ctx, deltaskip.Query{Limit: 1})
+		if rows == 0 || err != nil {
+			return err
+		}
+		hasGap, err := b.hasOldGap(ctx, partition, txn.Version+1)
+		if err != nil {
+			return err
+		}
+		if hasGap {
+			return b.allow(doubt{
+				loss: lostTombstones,
+				reason: fmt.Sprintf("the sink was away for longer than the topic's delete.retention.ms, and "+
+					"compaction has removed messages of partition %d since, so the table may keep deleted rows",
+					partition),
+				remedy: "Raise delete.retention.ms for the future. Now, write a new table, or go on and take a new " +
+					"snapshot with --prune-by-snapshot",
+			})
 		}
 	}
 	return nil
 }
 
-// checkGap warns if messages are missing from the time when the sink was away.
-func (b *builder) checkGap(m *kgo.Record) {
-	last, wasAway := b.absences[m.Partition]
-	if !wasAway || !b.lagging[m.Partition] {
-		return
+// hasOldGap reports whether compaction has removed a message of a partition, from an offset on, that may have been too
+// old a tombstone.
+func (b *builder) hasOldGap(ctx context.Context, partition int32, next int64) (bool, error) {
+	start := b.topic.starts[partition].Offset
+	if next < start && b.topic.compacted {
+		return true, nil
 	}
-	if m.Offset > last+1 {
-		b.warnOnce("the sink was away for longer than the topic's delete.retention.ms, and compaction has removed " +
-			"messages since, so the table may keep deleted rows: take a new snapshot with --prune-by-snapshot, " +
-			"or write a new table")
+	next = max(next, start) // resumeAt deals with what retention has deleted
+	// The messages of aborted transactions are no gap.
+	all := kgo.FetchIsolationLevel(kgo.ReadUncommitted())
+	for m, err := range b.fetchAgain(ctx, partition, next, b.topic.ends[partition].Offset-1, all) {
+		if err != nil {
+			return false, fmt.Errorf("looking for compacted messages in partition %d: %w", partition, err)
+		}
+		if m.Offset > next || !b.topic.mayLackTombstones(m.Timestamp) { // later tombstones are still there
+			return m.Offset > next, nil
+		}
+		next++
 	}
-	b.absences[m.Partition] = m.Offset
+	return next < b.topic.ends[partition].Offset, nil
 }

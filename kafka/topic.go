@@ -50,13 +50,19 @@ func (s *Sink) locate(ctx context.Context) (topic, progress, error) {
 	if err != nil {
 		return topic{}, nil, fmt.Errorf("opening the table: %w", err)
 	}
+	t.ends, err = s.listEnds(ctx)
+	return t, p, err
+}
+
+// listEnds returns the offset after the newest message of each partition.
+func (s *Sink) listEnds(ctx context.Context) (map[int32]kadm.ListedOffset, error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	t.ends, err = s.ofTopic(admin.ListEndOffsets(ctx, s.config.Topic))
+	ends, err := s.ofTopic(kadm.NewClient(s.fleet.consumer.client).ListEndOffsets(ctx, s.config.Topic))
 	if err != nil {
-		return topic{}, nil, s.topicError(err)
+		return nil, s.topicError(err)
 	}
-	return t, p, nil
+	return ends, nil
 }
 
 // describeTopic returns the topic without its ends.
@@ -145,7 +151,7 @@ func (s *Sink) resumeAt(t topic, partition int32, last int64) (int64, error) {
 		return next, nil
 	case t.compacted:
 		return start.Offset, nil
-	case s.config.SkipLost:
+	case s.config.accepts(lostMessages):
 		s.config.Logger.Warn("skipping lost messages", "partition", partition, "from", next, "to", start.Offset-1)
 		return start.Offset, nil
 	default:

@@ -66,7 +66,7 @@ func (s *Sink) work(ctx context.Context, partitions []int32) error {
 		switch {
 		case isFatal(err):
 			return err
-		case isLoss && !s.config.SkipLost:
+		case isLoss && !s.config.accepts(lostMessages):
 			return truncationError(loss)
 		case isLoss:
 			s.config.Logger.Warn("skipping messages that have replaced lost ones", "err", loss)

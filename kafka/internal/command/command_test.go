@@ -21,6 +21,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip/kafka"
 )
 
 // A transcript collects output while the command runs.
@@ -221,4 +223,17 @@ func TestManualHasEachFlag(t *testing.T) {
 			t.Errorf("docs/kafka.md lacks --%s", f.Name)
 		}
 	})
+}
+
+func TestHelpAndManualHaveEachLoss(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/kafka.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	help := (&settings{}).flags().FlagUsages()
+	for _, name := range kafka.Losses() {
+		if !strings.Contains(string(manual), "| `"+name+"` |") || !strings.Contains(help, name) {
+			t.Errorf("docs/kafka.md or --help lacks the loss %s", name)
+		}
+	}
 }

@@ -87,6 +87,7 @@ func (s *settings) complete(c Command) error {
 	s.DiskBytes = s.diskMiB << 20
 	trimEach(s.brokers)
 	trimEach(s.Keys)
+	trimEach(s.AcceptLoss)
 	if s.schema != "" {
 		columns, err := parseColumns(s.schema)
 		if err != nil {

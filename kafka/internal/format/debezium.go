@@ -18,6 +18,9 @@ const (
 	oldKeyHeader = "__debezium.oldkey"
 )
 
+// connectorHeader names the kind of the connector, also in an unwrapped event.
+const connectorHeader = "__debezium.context.connectorName"
+
 // change reads Debezium's envelope, or an event from which a transformation has removed it.
 func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event, error) {
 	var op, before, after, source gjson.Result
@@ -50,9 +53,9 @@ func (d *Decoder) change(m *kgo.Record, value gjson.Result, t *dataType) (Event,
 	// The clone keeps the event from holding the message in memory.
 	e := Event{Debezium: true, Op: strings.Clone(op.Str), Source: parseSource(source)}
 	e.Sent = cmp.Or(micros, millis*1000)
-	d.doubts.aboutSource(source)
+	d.doubts.aboutSource(&e, source, t.field("source"))
 	t = cmp.Or(t.field("after"), t.field("before"))
-	d.doubts.aboutType(t, e.Source)
+	d.doubts.aboutType(t, cmp.Or(e.Source, &Source{}).Connector)
 	d.adapt(t)
 	if e.Source.IsMySQL() {
 		e.Ordinal = source.Get("row").Int()
@@ -79,9 +82,7 @@ func (d *Decoder) operation(m *kgo.Record, e Event) (Event, error) {
 	case "d":
 		e.Delete = len(d.Keys) > 0
 		e.NewKey = d.keyInHeader(m, newKeyHeader, t)
-		if e.Delete && d.hasBlankKey(&e) {
-			d.doubts.tell(blankKeyWarning)
-		}
+		e.BlankKey = e.Delete && d.hasBlankKey(&e)
 		return d.withRow(e, e.before, t)
 	case "t":
 		e.Row = []byte("{}")
@@ -100,7 +101,7 @@ func (d *Decoder) update(e Event, before, after gjson.Result, t *dataType) (Even
 	switch {
 	case old == nil || bytes.Equal(old, e.Key):
 	case d.hasBlankKey(&e):
-		d.doubts.tell(blankKeyWarning)
+		e.BlankKey = true
 	default:
 		e.OldKey = old
 	}
@@ -113,11 +114,16 @@ func (d *Decoder) hasBlankKey(e *Event) bool {
 		_, value := member(e.before, column)
 		return !isBlank(value)
 	}
-	if e.Source.IsMySQL() || slices.ContainsFunc(d.Keys, hasValue) {
+	if e.Source.IsMySQL() || slices.ContainsFunc(d.Keys, hasValue) || d.hasWholeOldRow(e) {
 		return false
 	}
-	for _, value := range e.before.ForEach {
-		if !isBlank(value) {
+	return d.HasOldValues(e)
+}
+
+// HasOldValues reports whether the old row of an event has more than its key.
+func (d *Decoder) HasOldValues(e *Event) bool {
+	for name, value := range e.before.ForEach {
+		if !isBlank(value) && !d.isKey(name.Str) {
 			return true
 		}
 	}
@@ -129,7 +135,7 @@ func HasOldKey(m *kgo.Record) bool { return lastHeader(m, oldKeyHeader) != nil }
 
 // isUnwrapped reports whether a row shows that Debezium's transformation ExtractNewRecordState made it.
 func isUnwrapped(m *kgo.Record, row gjson.Result, t *dataType) bool {
-	if hasDebeziumHeader(m) || t != nil && isRowName(t.Name) {
+	if HasDebeziumHeader(m) || t != nil && isRowName(t.Name) {
 		return true
 	}
 	return strings.Contains(row.Raw, `"__deleted"`) && row.Get("__deleted").Exists() // the search is much faster
@@ -140,7 +146,8 @@ func isRowName(name string) bool {
 	return strings.HasSuffix(name, ".Value") && strings.Count(name, ".") >= 3
 }
 
-func hasDebeziumHeader(m *kgo.Record) bool {
+// HasDebeziumHeader reports whether Debezium has put a header on a message.
+func HasDebeziumHeader(m *kgo.Record) bool {
 	return slices.ContainsFunc(m.Headers, func(h kgo.RecordHeader) bool {
 		return strings.HasPrefix(h.Key, "__debezium.")
 	})
@@ -160,7 +167,7 @@ func (d *Decoder) unwrapped(m *kgo.Record, row gjson.Result, t *dataType) (Event
 		}
 	}
 	d.doubts.unwrapped = true
-	d.doubts.aboutType(t, e.Source)
+	d.doubts.aboutType(t, string(lastHeader(m, connectorHeader)))
 	e.OldKey = d.keyInHeader(m, oldKeyHeader, t)
 	e.NewKey = d.keyInHeader(m, newKeyHeader, t)
 	return d.withRow(e, row, t)

@@ -28,7 +28,7 @@ type Options struct {
 	// KeepDeleted takes an unwrapped event with __deleted for a row, and not for a delete.
 	KeepDeleted bool
 	Infinity    Infinity
-	// Warn gets a text for each setting of the source that hides the truth. It may get a text twice, and may be nil.
+	// Warn gets the doubts that no message can settle. It may get a text twice, and may be nil.
 	Warn func(text string)
 }
 
@@ -51,6 +51,13 @@ type Event struct {
 	Source   *Source // nil if the event doesn't say where it is from
 	Sent     int64   // when the connector made the event, in microseconds since 1970; 0 if it doesn't say
 	Ordinal  int64   // counts the rows that share a place in MySQL's log
+
+	// These are signs that the event differs from the database.
+	ReplacesNulls bool     // the converter surely sends a column's default in place of NULL
+	Defaulted     string   // a nullable column whose value is its default, and may stand for NULL
+	Blank         []string // columns that have no value, but may have a large one that an update left unchanged
+	Placeholder   string   // a column in which Row has the placeholder, because MySQL has left the value out
+	BlankKey      bool     // the old row has a blank key, as if its replica identity lacked the key columns
 
 	// These are for OldRow.
 	before, after gjson.Result

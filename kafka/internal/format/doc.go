@@ -15,5 +15,5 @@
 //  1. A value is converted exactly, or its message is an error.
 //  2. Every error is a property of the message, unless it matches [ErrRegistry].
 //  3. No message causes a panic, and a short one takes little memory.
-//  4. If a message shows a setting of the source that hides the truth, a warning names the setting.
+//  4. If a message shows a setting of the source that hides the truth, its event or a warning says so.
 package format

@@ -8,7 +8,8 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// doubts warns of settings of the source with which events differ from the database, in ways that no reader can undo.
+// doubts looks for settings of the source with which events differ from the database, in ways that no reader can undo.
+// What the caller can prove is in the [Event]. The rest becomes a warning.
 type doubts struct {
 	warn func(text string)
 	told map[string]bool
@@ -21,10 +22,6 @@ type doubts struct {
 }
 
 const (
-	noSchemaWarning = "Debezium's events have no schemas, so decimals stay base64, dates and times stay numbers, " +
-		"and changes of columns go unnoticed: set value.converter.schemas.enable=true, or set --registry"
-	blankKeyWarning = "the old row of an event has 0 or an empty text as its key. If the source has no such row, " +
-		"its REPLICA IDENTITY lacks the key columns, and the table misses deletes: set it to DEFAULT or FULL"
 	defaultWarning = "a nullable column has its default as its value. Kafka Connect also sends the default in place " +
 		"of NULL, unless the converter and the transformations have replace.null.with.default=false " +
 		"(Confluent's converters: ignore.default.for.nullables=true)"
@@ -32,8 +29,6 @@ const (
 		"value that was left unchanged looks like NULL: set REPLICA IDENTITY FULL on the source table"
 	literalWarning = "the column %q has Debezium's placeholder, which is stored as a value. If MySQL has another " +
 		"value there, set binlog_row_image=FULL, and take a new snapshot"
-	millisWarning = "the column %q comes in milliseconds, and loses smaller digits: " +
-		"don't set time.precision.mode=connect"
 	intervalWarning = "the column %q comes in microseconds, which turns months into a number of days: " +
 		"set interval.handling.mode=string"
 )
@@ -53,22 +48,15 @@ func (d *doubts) tellOnce(format string, t *dataType) {
 	}
 }
 
-// aboutType checks the type of an event's row.
-func (d *doubts) aboutType(row *dataType, source *Source) {
-	d.mayBeToast = source == nil || source.Connector == "" || source.Connector == "postgresql"
-	if row == nil {
-		d.tell(noSchemaWarning)
-		return
-	}
-	if row == d.checked {
+// aboutType checks the type of an event's row. The connector may be unknown.
+func (d *doubts) aboutType(row *dataType, connector string) {
+	d.mayBeToast = connector == "" || connector == "postgresql"
+	if row == nil || row == d.checked {
 		return
 	}
 	d.checked = row
 	for _, t := range row.Fields {
-		switch t.Name {
-		case "org.apache.kafka.connect.data.Timestamp", "org.apache.kafka.connect.data.Time":
-			d.tellOnce(millisWarning, t)
-		case "io.debezium.time.MicroDuration":
+		if t.Name == "io.debezium.time.MicroDuration" {
 			d.tellOnce(intervalWarning, t)
 		}
 	}
@@ -76,9 +64,15 @@ func (d *doubts) aboutType(row *dataType, source *Source) {
 
 // aboutSource checks the field source of an envelope. Debezium declares the default "false" for its member snapshot,
 // and leaves it null in a change. So each change shows whether the converter replaces nulls.
-func (d *doubts) aboutSource(source gjson.Result) {
-	if !d.nullsArrive && strings.Contains(source.Raw, `"snapshot":null`) {
+func (d *doubts) aboutSource(e *Event, source gjson.Result, t *dataType) {
+	if strings.Contains(source.Raw, `"snapshot":null`) {
 		d.nullsArrive = true
+		return
+	}
+	marker := t.field("snapshot")
+	if marker != nil && marker.hasDefault() && source.Get("snapshot").Str == "false" {
+		e.ReplacesNulls = true
+		d.nullsArrive = false
 	}
 }
 
@@ -88,24 +82,29 @@ func (d *doubts) settle() {
 	}
 }
 
-// aboutValue checks a value. mayLackValues is set for an update that has no old row.
-func (d *doubts) aboutValue(v gjson.Result, t *dataType, mayLackValues bool) {
-	if t.Optional && t.hasDefault() && !d.nullsArrive {
-		d.nullsArrive = v.Type == gjson.Null
-		if v.Raw == string(t.Default) || v.Type == gjson.String && v.Str == gjson.ParseBytes(t.Default).Str {
-			d.hasDefaults = true
-		}
+// aboutDefault checks a value whose field may have a default.
+func (d *doubts) aboutDefault(e *Event, v gjson.Result, t *dataType) {
+	if !t.Optional || !t.hasDefault() || d.nullsArrive {
+		return
 	}
+	d.nullsArrive = v.Type == gjson.Null
+	if v.Raw == string(t.Default) || v.Type == gjson.String && v.Str == gjson.ParseBytes(t.Default).Str {
+		e.Defaulted = t.Field
+		d.hasDefaults = d.hasDefaults || !e.ReplacesNulls
+	}
+}
+
+// mayHideValue reports whether a value of an update without its old row may stand for a large, unchanged one.
+func (d *doubts) mayHideValue(v gjson.Result, t *dataType) bool {
 	isEmpty := v.Type == gjson.Null || !t.Optional && isBlank(v)
-	if mayLackValues && d.mayBeToast && isEmpty && t.lacksPlaceholder() {
-		d.tellOnce(toastWarning, t)
-	}
+	return d.mayBeToast && isEmpty && t.lacksPlaceholder()
 }
 
 // lacksPlaceholder reports whether PostgreSQL's connector sends null for a large value of this type that is unchanged.
 func (t *dataType) lacksPlaceholder() bool {
 	if t.Type != "array" {
-		return t.Type == "struct" && t.convert == nil // such as a geometry
+		// A geometry is such a struct. PostgreSQL's own point has a fixed size.
+		return t.Type == "struct" && t.convert == nil && t.Name != "io.debezium.data.geometry.Point"
 	}
 	types := []string{"string", "bytes", "int32", "int", "int64", "long"}
 	names := []string{"", "io.debezium.data.Json", "io.debezium.data.Uuid", "io.debezium.time.Date"}

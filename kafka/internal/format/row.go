@@ -39,7 +39,7 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 	mayLackValues := (e.Op == "u" || e.Op == "" || e.OldKey != nil) && !before.IsObject()
 	out := append(d.row[:0], '{')
 	for name, value := range row.ForEach {
-		if len(d.Keys) > 0 && d.placeholders.has(value) && !d.isLiteral(e.Source, before, name.Str) {
+		if len(d.Keys) > 0 && d.placeholders.has(value) && !d.isLiteral(&e, before, name.Str) {
 			_, value = member(before, name.Str)
 			// An old row has blanks in the columns outside its replica identity.
 			if isBlank(value) || d.placeholders.has(value) {
@@ -49,7 +49,7 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 		}
 		var err error
 		if e.Debezium {
-			err = d.checkValue(name.Str, value, t.field(name.Str), mayLackValues)
+			err = d.checkValue(&e, name.Str, value, t.field(name.Str), mayLackValues)
 		}
 		if err == nil {
 			out = appendName(appendComma(out), name.Raw)
@@ -65,20 +65,31 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 }
 
 // isLiteral reports whether a placeholder is the column's real value. If MySQL leaves a value out of its log, the old
-// row lacks it too.
-func (d *Decoder) isLiteral(source *Source, before gjson.Result, column string) bool {
+// row lacks it too. The insert of a changed key has no old row, and so it lacks the value.
+func (d *Decoder) isLiteral(e *Event, before gjson.Result, column string) bool {
 	_, old := member(before, column)
-	if !source.IsMySQL() || d.placeholders.has(old) {
+	if !e.Source.IsMySQL() || d.placeholders.has(old) {
 		return false
+	}
+	if e.OldKey != nil {
+		e.Placeholder = strings.Clone(column)
+		return true
 	}
 	d.doubts.tell(fmt.Sprintf(literalWarning, column))
 	return true
 }
 
 // checkValue looks for signs that a value of a change event is not the one in the database.
-func (d *Decoder) checkValue(name string, value gjson.Result, t *dataType, mayLackValues bool) error {
+func (d *Decoder) checkValue(e *Event, name string, value gjson.Result, t *dataType, mayLackValues bool) error {
 	if t != nil {
-		d.doubts.aboutValue(value, t, mayLackValues)
+		d.doubts.aboutDefault(e, value, t)
+		switch {
+		case !mayLackValues || !d.doubts.mayHideValue(value, t):
+		case len(d.Keys) > 0:
+			e.Blank = append(e.Blank, t.Field)
+		default:
+			d.doubts.tellOnce(toastWarning, t)
+		}
 		return nil
 	}
 	// With decimal.handling.mode=string, a number has a point. Without one, "1234" is -26588.24 in base64.

@@ -3,6 +3,7 @@ package format
 import (
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -34,34 +35,43 @@ func TestSourcesOfConnectors(t *testing.T) {
 }
 
 // Invariant 4.
-func TestWarnings(t *testing.T) {
+func TestDoubts(t *testing.T) {
 	const floats = `"type":"array","optional":true,"items":{"type":"float"}`
-	for _, c := range []struct{ schema, payload, want string }{
-		{`"type":"int64","name":"org.apache.kafka.connect.data.Timestamp"`, `"op":"c","after":{"id":1}`,
-			"time.precision.mode"},
-		{`"type":"int32","optional":true,"default":5`, `"op":"c","after":{"id":1,"v":5}`, "replace.null"},
-		{`"type":"int32","optional":true,"default":5`,
-			`"op":"c","after":{"id":1,"v":5},"source":{"snapshot":null}`, ""},
-		{`"type":"int32","optional":false,"default":5`, `"op":"c","after":{"id":1,"v":5}`, ""},
-		{floats, `"op":"u","after":{"id":1,"v":null}`, "REPLICA IDENTITY FULL"},
-		{floats, `"op":"u","before":{"id":1,"v":null},"after":{"id":1,"v":null}`, ""},
-		{floats, `"op":"u","after":{"id":1,"v":null},"source":{"connector":"mysql"}`, ""},
-		{`"type":"string"`, `"op":"d","before":{"id":0,"v":"x"}`, "REPLICA IDENTITY lacks the key"},
-		{`"type":"string"`, `"op":"d","before":{"id":0,"v":""}`, ""},
+	const five = `"type":"int32","optional":true,"default":5`
+	for _, c := range []struct {
+		schema, payload string
+		warning         string
+		want            Event
+	}{
+		{five, `"op":"r","after":{"id":1,"v":5}`, "replace.null", Event{Defaulted: "v"}},
+		{five, `"op":"c","after":{"id":1,"v":5},"source":{"snapshot":"false"}`,
+			"", Event{Defaulted: "v", ReplacesNulls: true}},
+		{five, `"op":"c","after":{"id":1,"v":5},"source":{"snapshot":null}`, "", Event{}},
+		{`"type":"int32","optional":false,"default":5`, `"op":"c","after":{"id":1,"v":5}`, "", Event{}},
+		{floats, `"op":"u","after":{"id":1,"v":null}`, "", Event{Blank: []string{"v"}}},
+		{floats, `"op":"u","before":{"id":1,"v":null},"after":{"id":1,"v":null}`, "", Event{}},
+		{floats, `"op":"u","after":{"id":1,"v":null},"source":{"connector":"mysql"}`, "", Event{}},
+		{`"type":"string"`, `"op":"d","before":{"id":0,"v":"x"}`, "", Event{BlankKey: true}},
+		{`"type":"string"`, `"op":"d","before":{"id":0,"v":""}`, "", Event{}},
+		{`"type":"string","optional":true`, `"op":"d","before":{"id":0,"v":"x"},"source":{"connector":"postgresql"}`,
+			"", Event{}},
 	} {
 		var warnings []string
 		warn := func(text string) { warnings = append(warnings, text) }
 		d := NewDecoder(Options{Debezium: true, Keys: []string{"id"}, Warn: warn})
 		value := fmt.Appendf(nil, `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct",`+
-			`"fields":[{"field":"v",%s}]}]},"payload":{%s}}`, c.schema, c.payload)
+			`"fields":[{"field":"v",%s}]},{"field":"source","type":"struct",`+
+			`"fields":[{"field":"snapshot","type":"string","default":"false"}]}]},"payload":{%s}}`, c.schema, c.payload)
 		for range 2 {
-			if _, err := d.Decode(t.Context(), &kgo.Record{Value: value}); err != nil {
-				t.Fatal(err)
+			e, err := d.Decode(t.Context(), &kgo.Record{Value: value})
+			got := Event{ReplacesNulls: e.ReplacesNulls, Defaulted: e.Defaulted, Blank: e.Blank, BlankKey: e.BlankKey}
+			if err != nil || !reflect.DeepEqual(got, c.want) {
+				t.Errorf("%s, %s: %+v, %v", c.schema, c.payload, got, err)
 			}
 			d.Settle()
 		}
-		if len(warnings) != min(len(c.want), 1) || !strings.Contains(strings.Join(warnings, ""), c.want) {
-			t.Errorf("%s, %s: %q, want %q", c.schema, c.payload, warnings, c.want)
+		if len(warnings) != min(len(c.warning), 1) || !strings.Contains(strings.Join(warnings, ""), c.warning) {
+			t.Errorf("%s, %s: %q, want %q", c.schema, c.payload, warnings, c.warning)
 		}
 	}
 }

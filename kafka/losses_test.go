@@ -1,0 +1,525 @@
+package kafka_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/kafka"
+)
+
+// stopsAt checks that the sink stops at a loss with an error that has a text. It must stop again after a restart, even
+// with a table for dead letters and with all other losses accepted.
+func (r *mirrorRig) stopsAt(loss, text string, prepare ...func(*kafka.Sink)) {
+	r.t.Helper()
+	config := r.Config
+	r.start(prepare...).fails(kafka.ErrLoss, text)
+	r.DeadLetters = r.letters
+	r.AcceptLoss = slices.DeleteFunc(kafka.Losses(), func(name string) bool { return name == loss })
+	r.start(prepare...).fails(kafka.ErrLoss, "--accept-loss "+loss)
+	r.Config = config
+}
+
+// accept runs a sink that accepts a loss until the table has all messages. The sink must log the loss once.
+func (r *mirrorRig) accept(loss string, prepare ...func(*kafka.Sink)) {
+	r.t.Helper()
+	r.AcceptLoss = []string{loss}
+	s := r.start(prepare...)
+	r.catchUp(s)
+	s.stop()
+	r.AcceptLoss = nil
+	if n := strings.Count(strings.Join(r.log.warnings(), "\n"), "accepting the loss "+loss); n != 1 {
+		r.t.Errorf("the sink has logged the loss %d times", n)
+	}
+}
+
+func (r *mirrorRig) compact(tombstoneMillis string) {
+	must(kadm.NewClient(r.producer).AlterTopicConfigs(r.t.Context(), []kadm.AlterConfig{
+		{Name: "cleanup.policy", Value: new("compact")},
+		{Name: "delete.retention.ms", Value: new(tombstoneMillis)},
+	}, topic))
+}
+
+// edited returns a message with a part of its value replaced.
+func edited(m *kgo.Record, old, replacement string) *kgo.Record {
+	m.Value = bytes.Replace(m.Value, []byte(old), []byte(replacement), 1)
+	return m
+}
+
+// withOldRow gives an update its old row, as REPLICA IDENTITY FULL does.
+func withOldRow(m *kgo.Record, row string) *kgo.Record {
+	return edited(m, `"after":`, `"before":`+row+`,"after":`)
+}
+
+var floats = field("v", "array", `"items":{"type":"float"}`)
+
+// Invariant 7.
+func TestSinkStopsBeforeALoss(t *testing.T) {
+	const a, b, null = `{"id":1,"v":"a"}`, `{"id":2,"v":"b"}`, `{"id":1,"v":null}`
+	for _, c := range []struct {
+		name, loss, text  string
+		send              func(r *mirrorRig)
+		stopped, accepted []string // the rows
+	}{
+		{
+			name: "the message has another key", loss: "key-differs", text: "Set --key id,v or --key-from-message",
+			send: func(r *mirrorRig) {
+				other := r.event("c", b)
+				other.Key = []byte(b)
+				r.produce(r.event("c", a), other, again(other))
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "the primary key is dropped", loss: "lost-key", text: "no primary key any more",
+			send: func(r *mirrorRig) {
+				keyless := r.event("c", b)
+				keyless.Key = nil
+				r.produce(r.event("c", a), keyless)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "a second source table", loss: "several-tables", text: "such as orders and returns",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.name = "returns"
+				r.change("c", b)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "the schemas end", loss: "no-schemas", text: "schemas.enable=true",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.send(`{"op":"c","after":` + b + `}`)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "times in milliseconds", loss: "rounded-times", text: "time.precision.mode",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				at := field("at", "int64", `"name":"org.apache.kafka.connect.data.Timestamp"`)
+				r.declare(field("v", "string"), at)
+				r.change("c", b)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "the delete of a changed key is dropped", loss: "missed-deletes", text: "skipped.operations=none",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				_, insert := r.moveRow(1, b)
+				r.produce(insert)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "the replica identity lacks the key", loss: "missed-deletes", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.declare(field("v", "string", required))
+				r.change("c", a)
+				r.change("d", `{"id":0,"v":"a"}`)
+			},
+			stopped: []string{a}, accepted: []string{a},
+		},
+		{
+			name: "an update without its row", loss: "missing-values", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				// The insert would hide the update in the counts of an upsert.
+				r.produce(r.event("c", b), r.event("u", b), r.event("u", `{"id":1,"v":`+unavailable+`}`))
+			},
+			stopped: []string{b}, accepted: []string{null, b},
+		},
+		{
+			name: "an update after the delete of its row", loss: "missing-values", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.drain()
+				r.produce(r.event("d", `{"id":1}`), r.event("u", `{"id":1,"v":`+unavailable+`}`))
+			},
+			accepted: []string{null},
+		},
+		{
+			name: "MySQL leaves out the value of a changed key", loss: "missing-values", text: "binlog_row_image=FULL",
+			send: func(r *mirrorRig) {
+				r.produce(r.binlog("c", "", a), r.binlog("d", `{"id":1}`, ""))
+				insert := r.binlog("c", "", `{"id":2,"v":`+unavailable+`}`)
+				insert.Headers = []kgo.RecordHeader{{Key: "__debezium.oldkey", Value: []byte(`{"id":1}`)}}
+				r.produce(insert)
+			},
+			accepted: []string{`{"id":2,"v":` + unavailable + `}`},
+		},
+		{
+			name: "an array without a placeholder", loss: "erased-values", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.declare(floats)
+				r.produce(r.event("c", `{"id":1,"v":[0.5]}`), r.event("u", null))
+			},
+			stopped: []string{`{"id":1,"v":[0.5]}`}, accepted: []string{null},
+		},
+		{
+			name: "such an array under a new key", loss: "erased-values", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.declare(floats)
+				r.change("c", `{"id":2,"v":[0.5]}`)
+				r.produce(r.moveRow(2, null))
+			},
+			accepted: []string{null},
+		},
+		{
+			name: "a snapshot lacks a row", loss: "stale-rows", text: "--prune-by-snapshot",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.produce(r.snapshot(b, `{"id":3,"v":"c"}`)...)
+			},
+			stopped: []string{a, b}, accepted: []string{a, b, `{"id":3,"v":"c"}`},
+		},
+		{
+			name: "a snapshot of one row, and a change", loss: "stale-rows", text: "--prune-by-snapshot",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.produce(r.snapshot(b)...)
+				r.change("u", b)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "a later snapshot of a shared table", loss: "stale-rows", text: "write a new table",
+			send: func(r *mirrorRig) {
+				r.PruneBySnapshot = true
+				r.produce(r.snapshot(a, b)...)
+				r.drain()
+				other := []deltaskip.Action{&deltaskip.Txn{AppID: "other-topic", Version: 1}}
+				must(open(r.t, r.table).AppendWith(r.t.Context(), deltaskip.AppendOptions{Actions: other}))
+				r.produce(r.snapshot(b)...)
+			},
+			stopped: []string{a, b}, accepted: []string{a, b},
+		},
+		{
+			name: "an event without ts_ms seems older than a snapshot", loss: "skipped-events", text: "Keep ts_ms",
+			send: func(r *mirrorRig) {
+				r.PruneBySnapshot = true
+				check(must(kadm.NewClient(r.producer).CreatePartitions(r.t.Context(), 1, topic)).Error())
+				r.producer = r.newProducer()
+				r.partition = 1
+				late := edited(r.event("c", `{"id":3}`), `"ts_us"`, `"other"`)
+				r.partition = 0
+				r.produce(r.snapshot(a, b)...)
+				r.drain()
+				r.produce(late)
+			},
+			stopped: []string{a, b}, accepted: []string{a, b},
+		},
+		{
+			name: "the notes are gone", loss: "lost-notes", text: "lacks the file _deltaskip_kafka/",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.drain()
+				check(r.table.Delete(r.t.Context(), r.notesFiles()[0]))
+				r.change("c", b)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "a tombstone is gone", loss: "lost-tombstones", text: "delete.retention.ms",
+			send: func(r *mirrorRig) {
+				r.compact("0")
+				r.BatchBytes = 1 // a commit of the message before the gap would hide the absence
+				r.change("c", a)
+				r.drain()
+				r.produce(r.event("c", b), r.event("d", `{"id":1}`), &kgo.Record{Key: []byte(`{"id":1}`)})
+				r.broker.Compact()
+				r.change("c", `{"id":3,"v":"c"}`)
+				r.broker.Compact()
+			},
+			stopped: []string{a}, accepted: []string{a, b, `{"id":3,"v":"c"}`},
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newMirror(t, 1)
+			c.send(r)
+			r.stopsAt(c.loss, c.text)
+			expect(t, rowsOf(t, r.table, "id", "v"), c.stopped...)
+			r.accept(c.loss)
+			expect(t, rowsOf(t, r.table, "id", "v"), c.accepted...)
+		})
+	}
+}
+
+// Each case looks like a loss, and is none.
+func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
+	const a, b, null = `{"id":1,"v":"a"}`, `{"id":2,"v":"b"}`, `{"id":1,"v":null}`
+	for name, send := range map[string]func(r *mirrorRig) (rows []string){
+		"the key has another order and case": func(r *mirrorRig) []string {
+			r.Keys = []string{"V", "Id"}
+			m := r.event("c", a)
+			m.Key = []byte(a)
+			r.produce(m)
+			return []string{a}
+		},
+		"the source has never had a key": func(r *mirrorRig) []string {
+			m := r.event("c", a)
+			m.Key = nil
+			r.produce(m)
+			return []string{a}
+		},
+		"plain JSON has a field __deleted": func(r *mirrorRig) []string {
+			r.Format = kafka.JSON
+			r.send(`{"id":1,"v":"a","__deleted":false}`)
+			return []string{a}
+		},
+		"a snapshot has a default, and nulls arrive": func(r *mirrorRig) []string {
+			r.declare(field("v", "string", `"default":"a"`))
+			r.produce(r.snapshot(a, b)...)
+			r.drain()
+			m := edited(r.event("u", a), `"snapshot":"false"`, `"snapshot":null`)
+			r.produce(edited(m, `"fields":[`, `"fields":[`+sourceField+`,`))
+			return []string{a, b}
+		},
+		"a second snapshot has all rows": func(r *mirrorRig) []string {
+			r.produce(r.snapshot(a, b)...)
+			r.produce(r.snapshot(b, a)...)
+			return []string{a, b}
+		},
+		"an array has been NULL before": func(r *mirrorRig) []string {
+			r.declare(floats)
+			r.produce(r.event("c", `{"id":2}`), r.event("u", `{"id":2,"v":null}`))
+			r.produce(r.moveRow(2, null))
+			r.drain()
+			r.change("u", null)
+			return []string{null}
+		},
+		"old rows show that arrays become NULL": func(r *mirrorRig) []string {
+			const first, second = `{"id":2,"v":[0.5]}`, `{"id":3,"v":[0.5]}`
+			r.declare(floats)
+			r.produce(r.event("c", first), r.event("c", second), withOldRow(r.event("u", `{"id":3,"v":null}`), second))
+			deletion, insert := r.moveRow(2, null)
+			r.produce(edited(deletion, `"before":{"id":2}`, `"before":`+first), insert)
+			return []string{null, `{"id":3,"v":null}`}
+		},
+		"the source has the key 0": func(r *mirrorRig) []string {
+			r.declare(field("v", "string", required))
+			r.produce(r.event("c", a), r.event("c", `{"id":0,"v":"z"}`), r.event("d", `{"id":0,"v":"z"}`))
+			return []string{a}
+		},
+		"an update of a deleted row is sent again": func(r *mirrorRig) []string {
+			r.change("c", b)
+			r.change("c", a)
+			update := r.event("u", `{"id":1,"v":`+unavailable+`}`)
+			deletion := r.event("d", `{"id":1}`)
+			r.produce(update, deletion)
+			r.drain()
+			r.produce(again(update), again(deletion))
+			return []string{b}
+		},
+		"a new table reads a compacted topic": func(r *mirrorRig) []string {
+			r.compact("0")
+			r.produce(r.event("c", a), r.event("c", b), r.event("u", a), r.event("u", a), r.event("c", `{"id":3}`))
+			r.broker.Compact()
+			return []string{a, b, `{"id":3,"v":null}`}
+		},
+		"compaction has replaced the delete of a changed key": func(r *mirrorRig) []string {
+			r.compact("86400000")
+			r.change("c", a)
+			r.drain()
+			r.produce(r.moveRow(1, b))
+			r.produce(r.event("c", null), r.event("c", `{"id":3}`))
+			r.broker.Compact()
+			return []string{null, b, `{"id":3,"v":null}`}
+		},
+		"the sink was away, and nothing was compacted": func(r *mirrorRig) []string {
+			r.compact("0")
+			r.change("c", a)
+			r.drain()
+			r.change("c", b)
+			return []string{a, b}
+		},
+		"the tombstones are still there": func(r *mirrorRig) []string {
+			r.compact("86400000")
+			r.change("c", a)
+			r.drain()
+			r.produce(r.event("d", `{"id":1}`), &kgo.Record{Key: []byte(`{"id":1}`)}, r.event("c", b))
+			r.broker.Compact()
+			return []string{b}
+		},
+		"a partition field is null": func(r *mirrorRig) []string {
+			r.Format = kafka.JSON
+			d := deltaskip.Definition{PartitionBy: []string{"v"}}
+			must(deltaskip.Create(r.t.Context(), r.table, columns("id int, v string"), d, deltaskip.Options{})).Close()
+			r.send(null)
+			return []string{null}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newMirror(t, 1)
+			rows := send(r)
+			r.drain()
+			expect(t, rowsOf(t, r.table, "id", "v"), rows...)
+		})
+	}
+}
+
+// The sink can't doubt the snapshot until a change shows the setting, and that change has no default itself.
+func TestReplacedNullsOfAnEarlierSnapshot(t *testing.T) {
+	r := newMirror(t, 1)
+	messages, _ := readCapture("null-becomes-default")
+	r.produce(messages[0])
+	r.drain()
+	r.produce(edited(messages[1], `"at":"1970`, `"at":"2026`))
+	r.stopsAt("replaced-nulls", "replace.null.with.default=false")
+	expect(t, rowsOf(t, r.table, "status"), `{"status":"new"}`)
+	r.accept("replaced-nulls")
+	expect(t, rowsOf(t, r.table, "status"), `{"status":"x"}`)
+}
+
+// A log of changes would show a message that is applied twice.
+func TestEachMessageIsAppliedOnceAfterAStop(t *testing.T) {
+	r := newMirror(t, 3)
+	r.Keys = nil
+	for id := range 12 {
+		r.partition = int32(id % 3)
+		r.change("c", fmt.Sprintf(`{"id":%d}`, id))
+		if id == 4 {
+			r.produce(&kgo.Record{Partition: 1, Value: []byte(`{"op":"c","after":{"id":12}}`)})
+		}
+	}
+	for _, s := range []*running{r.start(), r.start()} { // the second member takes over from the first
+		s.fails(kafka.ErrLoss, "no-schemas")
+	}
+	r.accept("no-schemas")
+	expect(t, rowsOf(t, r.table, "id"), ids(0, 13)...)
+}
+
+func TestPruningEndsTheStopAtASnapshot(t *testing.T) {
+	for _, partitions := range []int32{1, 2} {
+		t.Run(fmt.Sprint("partitions=", partitions), func(t *testing.T) {
+			r := newMirror(t, partitions)
+			r.change("c", `{"id":1}`)
+			r.produce(r.snapshot(ids(2, 5)...)...)
+			r.stopsAt("stale-rows", "Set --prune-by-snapshot")
+			r.PruneBySnapshot = true
+			r.change("c", `{"id":5}`)
+			r.drain()
+			r.equals(ids(2, 6))
+		})
+	}
+}
+
+func TestReplayEndsTheStopAtAMissingValue(t *testing.T) {
+	r := newMirror(t, 1)
+	r.NewFields, r.DeadLetters = kafka.Refuse, r.letters
+	r.change("c", `{"id":9,"v":"a"}`)
+	r.declare(field("v", "string"), field("n", "int32"))
+	r.change("c", `{"id":1,"v":"large","n":1}`)
+	r.change("u", `{"id":1,"v":`+unavailable+`,"n":null}`)
+	r.stopsAt("missing-values", "--replay-dead-letters")
+	r.NewFields, r.ReplayDeadLetters = kafka.Add, true
+	r.drain()
+	r.equals([]string{`{"id":1,"v":"large"}`, `{"id":9,"v":"a"}`})
+}
+
+func TestReplayStopsBeforeALoss(t *testing.T) {
+	for loss, partition := range map[string]int32{"missing-values": 0, "stale-values": 1} {
+		t.Run(loss, func(t *testing.T) {
+			r := newMirror(t, 2)
+			r.NewFields, r.DeadLetters = kafka.Refuse, r.letters
+			r.change("c", `{"id":1,"v":"a"}`)
+			r.declare(field("v", "string"), field("n", "int32"))
+			if partition == 0 {
+				r.change("u", `{"id":2,"v":`+unavailable+`,"n":1}`)
+			} else {
+				r.change("u", `{"id":1,"v":"large","n":1}`)
+			}
+			r.drain()
+			r.partition = partition
+			r.change("u", `{"id":1,"v":`+unavailable+`}`)
+			r.drain()
+
+			r.NewFields, r.ReplayDeadLetters = kafka.Add, true
+			r.stopsAt(loss, "REPLICA IDENTITY FULL")
+			expect(t, rowsOf(t, r.table, "id", "v"), `{"id":1,"v":"a"}`)
+			r.change("c", `{"id":3}`)
+			r.accept(loss)
+		})
+	}
+}
+
+// More messages wait behind the insert than the sink holds, so it gives up at once.
+func TestMovedRowWithoutItsDeleteStops(t *testing.T) {
+	r := newMirror(t, 2)
+	r.change("c", `{"id":1,"v":"old"}`)
+	r.drain()
+	update := r.event("u", `{"id":1,"v":"new"}`)
+	deletion, insert := r.move(1, 2)
+	r.partition = 1
+	insert.Partition = 1
+	r.produce(insert)
+	for range 10 {
+		r.change("u", fmt.Sprintf(`{"id":3,"v":"%s"}`, strings.Repeat("x", 900_000)))
+	}
+	r.stopsAt("stale-values", "If another instance lags")
+	r.produce(update, deletion, r.event("d", `{"id":3}`))
+	r.drain()
+	r.equals([]string{`{"id":2,"v":"new"}`})
+}
+
+func TestMovedKeysWithoutPositionsStop(t *testing.T) {
+	r := newMirror(t, 2)
+	r.NewFields = kafka.Refuse
+	must(deltaskip.Create(t.Context(), r.table, columns("id int, v string"), deltaskip.Definition{},
+		deltaskip.Options{})).Close()
+	r.partition = 1 - partitionOf(1)
+	r.change("c", `{"id":1,"v":"old"}`)
+	r.stopsAt("unordered-events", "--source-columns")
+	r.partition = partitionOf(1)
+	r.change("u", `{"id":1,"v":"new"}`)
+	r.SourceColumns = true
+	r.drain()
+	r.equals([]string{`{"id":1,"v":"new"}`})
+}
+
+func TestLateEventAfterTooManyDeletesStops(t *testing.T) {
+	r := newMirror(t, 2)
+	r.partition = 1 - partitionOf(1)
+	late := r.event("c", `{"id":1}`)
+	for _, id := range []int{2, 3, 4} {
+		r.partition = partitionOf(id)
+		r.change("c", fmt.Sprintf(`{"id":%d}`, id))
+		r.change("d", fmt.Sprintf(`{"id":%d}`, id))
+	}
+	r.drain()
+	r.produce(late)
+	r.stopsAt("late-events", "--prune-by-snapshot", (*kafka.Sink).RecallOneDelete)
+	expect(t, rowsOf(t, r.table))
+	r.accept("late-events", (*kafka.Sink).RecallOneDelete)
+	r.equals(ids(1, 2))
+}
+
+func TestLossStopsOnlyItsTable(t *testing.T) {
+	r := newFleetRig(t, "shop.good", "shop.bad")
+	r.Format = kafka.Debezium
+	r.send("shop.bad", `{"op":"c","after":{"id":1}}`)
+	s := r.start()
+	s.shows(`stopped{topic="shop.bad"} 1`)
+	fields := envelopeFields("[" + field("id", "int64") + "]")
+	r.send("shop.good", string(withSchema(fields, []byte(`{"op":"c","after":{"id":2}}`))))
+	eventually(t, "the other table has its row", func() bool { return s.Messages("written") == 1 })
+	expect(t, rowsOf(t, r.tableOf("shop.bad")))
+	expect(t, rowsOf(t, r.tableOf("shop.good"), "id"), `{"id":2}`)
+}
+
+func TestUnknownLossIsRefused(t *testing.T) {
+	r := newRig(t, 1)
+	r.AcceptLoss = []string{"stale-rows", "all"}
+	if _, err := kafka.New(r.Config); err == nil || !strings.Contains(err.Error(), `no name "all": choose from`) {
+		t.Error(err)
+	}
+}
