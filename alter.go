@@ -148,7 +148,9 @@ func (t *Table) draft(txn *Transaction, operation func(*definition.Draft) error)
 
 // onNewest calls attempt with a transaction on the newest version, and again after a conflict. If it keeps losing, all
 // commits wait for it, except those with the context that attempt gets.
-func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Transaction) error) error {
+func (t *Table) onNewest(ctx context.Context, attempt func(context.Context, *Transaction) error) (err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	ctx, turns := t.live.Turns.Exclusive(t.live.Cleanups.Adopt(ctx))
 	budget := &retry.Budget{Clock: t.o.Commit.Clock, SincePause: t.live.Turns.SincePause}
 	policy := retry.Policy{Budget: budget, Clock: t.o.Commit.Clock, Random: t.o.Commit.Random, Turns: turns}

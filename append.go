@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/nesting"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -33,11 +34,13 @@ import (
 // Options.Logger gets a warning.
 func Create(
 	ctx context.Context, store Store, s *arrow.Schema, d Definition, o Options,
-) (*Table, error) {
+) (_ *Table, err error) {
 	if store == nil {
 		return Open(ctx, store, o)
 	}
 	log := o.openLog(store)
+	ctx, explain := committerOps.Track(ctx, hedge.Requests(log.Guarded()))
+	defer explain(&err)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head
 	var created bool
@@ -119,7 +122,9 @@ func (t *Table) Append(ctx context.Context, batches ...arrow.RecordBatch) (Commi
 // read, so collect rows for some seconds before you append them. A [Collector] does this for many callers.
 func (t *Table) AppendWith(
 	ctx context.Context, o AppendOptions, batches ...arrow.RecordBatch,
-) (Committed, error) {
+) (_ Committed, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	if err := checkBatches(batches); err != nil {
 		return Committed{}, err
 	}
@@ -150,7 +155,9 @@ func (t *Table) appendAlone(ctx context.Context, o AppendOptions, batches []arro
 // the new definition, and written again.
 func (t *Table) AppendStream(
 	ctx context.Context, o AppendOptions, batches iter.Seq2[arrow.RecordBatch, error],
-) (Committed, error) {
+) (_ Committed, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	a := t.newAppend(o, batches)
 	a.rows.Once = true
 	numbers := t.live.Batches()

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 )
 
 // A service that upserts for each request also appends for each request. A file for each of these appends would slow
@@ -23,6 +24,7 @@ func (t *Table) setUpSharedAppends() {
 		outcome.Took = time.Since(began)
 		return outcome
 	}
+	t.appendWaits = &c.waits
 	t.appends = gather.Queue[*collected]{Begin: c.newGroup, Commit: commit}
 }
 
@@ -39,6 +41,7 @@ func (t *Table) appendShared(
 	if !t.appends.Join(own) {
 		return Committed{}, false, nil
 	}
+	defer holdup.Behind(ctx, t.appendWaits).End()
 	select {
 	case <-own.done:
 		return own.committed, true, own.err

@@ -11,7 +11,11 @@ import (
 
 // Begin returns a transaction on the newest version that the table knows. Add the files that your program has written
 // to its Actions, and call [Table.Commit]. A transaction that reads the table begins with [Table.BeginWhere].
-func (t *Table) Begin(ctx context.Context) (*Transaction, error) { return t.state.BeginOwn(ctx) }
+func (t *Table) Begin(ctx context.Context) (_ *Transaction, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
+	return t.state.BeginOwn(ctx)
+}
 
 // BeginWhere returns a transaction that reads all rows for which one of the predicates is TRUE, and the files that may
 // have such rows. These are all files that your program has to look at. The transaction says what was read, so it
@@ -22,7 +26,9 @@ func (t *Table) Begin(ctx context.Context) (*Transaction, error) { return t.stat
 // [ReadKeys] makes the predicate of an upsert. The caller may change the transaction and the files.
 //
 // It polls the log, so the files include those of every commit that was acknowledged before the call.
-func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (*Transaction, []File, error) {
+func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (_ *Transaction, _ []File, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	if len(reads) == 0 {
 		return nil, nil, errors.New(`deltaskip: BeginWhere needs a predicate. Use "true" to read the whole table`)
 	}
@@ -35,6 +41,8 @@ func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (*Transaction, []
 // [ErrOutcomeUnknown], call Resolve. After any other error nothing was written. [conflict.Committer.Commit] has the
 // details.
 func (t *Table) Commit(ctx context.Context, txn *Transaction) (committed Committed, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	batches := t.live.Batches()
 	err = t.submit(ctx, txn, func(txn *Transaction) (err error) {
 		committed, err = t.state.Commit(ctx, txn)
@@ -108,13 +116,17 @@ func (t *Table) Validate(ctx context.Context, txn *Transaction) error {
 }
 
 // Resolve finds out what became of a transaction whose outcome was unknown.
-func (t *Table) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
+func (t *Table) Resolve(ctx context.Context, e *OutcomeUnknownError) (_ Fate, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return t.state.Resolve(ctx, e)
 }
 
 // LastBatch returns the last batch that an application has committed, or nil if there is none. A source that numbers
 // its batches continues after this one when it restarts. See [AppendOptions].Actions.
-func (t *Table) LastBatch(ctx context.Context, appID string) (*Txn, error) {
+func (t *Table) LastBatch(ctx context.Context, appID string) (_ *Txn, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	if err := t.Refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -127,7 +139,9 @@ func (t *Table) LastBatch(ctx context.Context, appID string) (*Txn, error) {
 }
 
 // LastBatches is [Table.LastBatch] for all applications, by their ids. The batches belong to one version of the table.
-func (t *Table) LastBatches(ctx context.Context) (map[string]*Txn, error) {
+func (t *Table) LastBatches(ctx context.Context) (_ map[string]*Txn, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	if err := t.Refresh(ctx); err != nil {
 		return nil, err
 	}

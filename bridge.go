@@ -8,11 +8,15 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/strays"
+	"github.com/deltaskip/deltaskip/internal/engine/opening"
 	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 var (
+	committerOps = bridge.Of[bridge.Committers[
+		conflict.GroupCommitter, deltalog.Head, conflict.CommitOptions, opening.Owner,
+	]]()
 	differenceOps  = bridge.Of[bridge.Differences[deltalog.Snapshot]]()
 	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit, strays.View]]()

@@ -27,7 +27,9 @@ func (t *Table) Delete(ctx context.Context, where string) (ChangeResult, error) 
 // While other deletes, updates or transactions of the Table are in progress, a small delete shares a version with them,
 // as in [Table.TransactWith]. The history calls that version a MERGE, unless it has only deletes.
 // ChangeOptions.OwnVersion prevents this.
-func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (ChangeResult, error) {
+func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Delete(ctx, where, o)
@@ -54,7 +56,9 @@ func (t *Table) Update(
 // the row has a value. Otherwise UpdateWith behaves like [Table.DeleteWith].
 func (t *Table) UpdateWith(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o ChangeOptions,
-) (ChangeResult, error) {
+) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Update(ctx, where, set, o)
@@ -72,7 +76,9 @@ func (t *Table) UpdateWith(
 // Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
 func (t *Table) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
-) (ChangeResult, error) {
+) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return change.Overwrite(ctx, change.On(t.live), o, batches)
 }
 
@@ -80,7 +86,9 @@ func (t *Table) Overwrite(
 // conflicts and errors like [Table.DeleteWith].
 //
 // Deprecated: Use [Table.Transact], in which a function reads, decides and writes.
-func (t *Table) Change(ctx context.Context, w change.Work, o ChangeOptions) (ChangeResult, error) {
+func (t *Table) Change(ctx context.Context, w change.Work, o ChangeOptions) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return change.Run(ctx, change.On(t.live), w, o)
 }
 
@@ -111,7 +119,9 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // After an error that matches [ErrOutcomeUnknown], call [Table.Resolve]. After any other error the table is unchanged.
 func (t *Table) UpsertWith(
 	ctx context.Context, o UpsertOptions, batch arrow.RecordBatch,
-) (ChangeResult, error) {
+) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	return t.queue.Upsert(ctx, o, batch)
 }
@@ -123,7 +133,9 @@ func (t *Table) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeR
 }
 
 // DeleteKeysWith is [Table.DeleteKeys] with options, such as the number of a batch.
-func (t *Table) DeleteKeysWith(ctx context.Context, keys arrow.RecordBatch, o ChangeOptions) (ChangeResult, error) {
+func (t *Table) DeleteKeysWith(ctx context.Context, keys arrow.RecordBatch, o ChangeOptions) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	return t.queue.DeleteKeys(ctx, keys, o)
 }

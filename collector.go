@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -35,6 +36,7 @@ type Collector struct {
 
 	setUp sync.Once
 	queue gather.Queue[*collected]
+	waits holdup.Record
 }
 
 // lastCommit is how long rows may still take after their caller's deadline.
@@ -117,7 +119,7 @@ func (c *Collector) Append(
 }
 
 // await joins the queue, and returns the outcome of the rows. ctx is the caller's.
-func (c *Collector) await(ctx context.Context, own *collected) (Committed, error) {
+func (c *Collector) await(ctx context.Context, own *collected) (_ Committed, err error) {
 	c.setUp.Do(func() {
 		c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit, InOrder: sameSource}
 		c.queue.Spare = &gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit}
@@ -128,6 +130,9 @@ func (c *Collector) await(ctx context.Context, own *collected) (Committed, error
 		own.ctx, cancel = alarm.WithDeadline(own.ctx, deadline.Add(lastCommit))
 		defer cancel()
 	}
+	tracked, explain := c.Table.track(own.ctx)
+	defer explain(&err)
+	defer holdup.Behind(tracked, &c.waits).End()
 	c.queue.Join(own) // the queue is never closed
 	if limited {
 		defer alarm.AfterFunc(time.Until(deadline), func() { c.queue.Hurry(own) }).Stop()
@@ -184,7 +189,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	var err error
 	panicked := guard.Call(func() error {
 		defer c.Table.enter().Leave(ctx)
-		committed, err = c.Table.appendAlone(host.Shared(ctx, c.Table.live.Life), o, rows)
+		committed, err = c.Table.appendAlone(c.waits.Attach(host.Shared(ctx, c.Table.live.Life)), o, rows)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit

@@ -258,7 +258,9 @@ func (t *Table) autoCompact(ctx context.Context, auto *compaction.Auto, version 
 //
 // With a [conflict.SharedLimit], Compact first waits for other jobs, unless it is a dry run. If ctx ends or the table
 // is closed meanwhile, it fails without a change.
-func (t *Table) Compact(ctx context.Context, o CompactOptions) (CompactResult, error) {
+func (t *Table) Compact(ctx context.Context, o CompactOptions) (_ CompactResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return compaction.Run(ctx, t.live, o)
 }
 

@@ -64,7 +64,9 @@ var ErrFilesGone = conflict.ErrFilesGone
 // A restore conflicts with every other commit. If it keeps losing, the writers that use this library wait for it.
 //
 //	result, err := table.Restore(ctx, deltaskip.RestoreOptions{Time: time.Now().Add(-time.Hour)})
-func (t *Table) Restore(ctx context.Context, o RestoreOptions) (RestoreResult, error) {
+func (t *Table) Restore(ctx context.Context, o RestoreOptions) (_ RestoreResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	if (o.Version == nil) == o.Time.IsZero() {
 		return RestoreResult{}, errors.New("deltaskip: Restore needs either a version or a time")
 	}

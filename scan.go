@@ -29,16 +29,20 @@ func (t *Table) Scan(ctx context.Context, q Query) iter.Seq2[arrow.RecordBatch, 
 // Reader is like [Table.Scan], for code that takes an Arrow RecordReader. ctx covers the whole scan. Release the result
 // before you close the table.
 func (t *Table) Reader(ctx context.Context, q Query) (*Reader, error) {
-	return t.reader(ctx, q, func(v scan.Version) (*Reader, error) { return scan.Open(ctx, v, q) })
+	return t.reader(ctx, q, scan.Open)
 }
 
 // reader chooses the version by q, and passes it to open.
-func (t *Table) reader(ctx context.Context, q Query, open func(scan.Version) (*Reader, error)) (r *Reader, err error) {
+func (t *Table) reader(
+	ctx context.Context, q Query, open func(context.Context, scan.Version, Query) (*Reader, error),
+) (r *Reader, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	reading := t.beginReading(q) // until it ends, this process deletes no file of the version
 	// The scan starts on the known version. If the log has a newer one, the Reader is released unread, and the function
 	// runs again. open must use ctx, because the Reader outlives the function's context.
 	err = t.atVersion(ctx, q, func(_ context.Context, v scan.Version) (func(), error) {
-		if r, err = open(v); err != nil {
+		if r, err = open(ctx, v, q); err != nil {
 			return nil, err
 		}
 		return r.Release, nil
@@ -54,6 +58,8 @@ func (t *Table) reader(ctx context.Context, q Query, open func(scan.Version) (*R
 // Count returns the number of rows of a query. It takes a file's number from the log if there is no predicate, or if
 // partition values prove it. It opens the other files that may match, and reads only the footer if that decides.
 func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.beginReading(q).End()
 	err = t.atVersion(ctx, q, func(ctx context.Context, v scan.Version) (_ func(), err error) {
 		n, err = scan.Count(ctx, v, q)

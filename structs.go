@@ -257,8 +257,7 @@ func ScanRows[T any](ctx context.Context, t *Table, q Query) iter.Seq2[T, error]
 		}
 		// The names of the columns are spelled as in the version that is read.
 		scan.Batches(func() (*Reader, error) {
-			return t.reader(ctx, q, func(v scan.Version) (*Reader, error) {
-				q := q
+			return t.reader(ctx, q, func(ctx context.Context, v scan.Version, q Query) (*Reader, error) {
 				version := live.Version{Protocol: v.Protocol, Metadata: v.Metadata}
 				s, _ := t.schemaOf(version)          // the scan reports its errors
 				q.Columns, _ = records.Columns[T](s) // Structs has checked T

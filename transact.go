@@ -36,7 +36,9 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // If f returns an error, nothing is written, and TransactWith returns that error. But if the table has the numbered
 // batch among o.Actions, the error matches [ErrAlreadyCommitted], even if f fails. Other errors are those of
 // [Table.DeleteWith]. The counts of rows in the result are the sums over all writes.
-func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (ChangeResult, error) {
+func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Transact(ctx, o, func(tx *change.Tx) error { return f(&Tx{t: t, tx: tx, o: o}) })

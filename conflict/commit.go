@@ -232,7 +232,7 @@ func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, er
 		return Committed{}, nilTransaction()
 	}
 	defer c.line.Callers.Enter().Leave(ctx)
-	call := c.beginCall(txn)
+	ctx, call := c.beginCall(ctx, txn)
 	m, err := call.prepare(ctx, txn)
 	if err != nil {
 		return Committed{}, call.finish(ctx, err)

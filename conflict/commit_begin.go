@@ -28,7 +28,9 @@ import (
 // Begin waits for no request if the committer has seen the end of the log within the last minute, as after each commit.
 // Otherwise it reads the new commits, or opens the log if the committer knows no version yet. It also starts the read
 // by which the commit confirms that the table still exists.
-func (c *Committer) Begin(ctx context.Context) (*Transaction, error) {
+func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
+	ctx, explain := c.track(ctx)
+	defer explain(&err)
 	newest := c.tail.newestState()
 	// Once is enough, unless other goroutines meanwhile commit on versions that the committer doesn't know.
 	for try := 0; newest == nil && try < 3 || try == 0 && !c.isNewest(newest); try++ {
@@ -63,7 +65,9 @@ func (c *Committer) isNewest(s *deltalog.Head) bool {
 }
 
 // Refresh moves the committer's view of the table on to the newest version of the log.
-func (c *Committer) Refresh(ctx context.Context) error {
+func (c *Committer) Refresh(ctx context.Context) (err error) {
+	ctx, explain := c.track(ctx)
+	defer explain(&err)
 	followed, err := c.refresh(ctx)
 	if err != nil || followed {
 		return err

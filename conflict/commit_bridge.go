@@ -11,6 +11,7 @@ func init() {
 		AwaitTurn:       (*GroupCommitter).awaitTurn,
 		HeadWithBatches: (*GroupCommitter).headWithBatches,
 		SetOwner:        func(o *CommitOptions, owner opening.Owner) { o.owner = owner },
+		Track:           track,
 		UnlessOvertaken: (*GroupCommitter).unlessOvertaken,
 		SetSize:         (*GroupCommitter).setSize,
 	})

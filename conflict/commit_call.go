@@ -11,9 +11,10 @@ import (
 
 // A commitCall measures one call of Commit for [Finished]. Only the caller's goroutine uses it.
 type commitCall struct {
-	c      *Committer
-	began  time.Time
-	report Finished
+	c       *Committer
+	began   time.Time
+	report  Finished
+	explain func(*error)
 }
 
 // memberCosts is what commit groups have spent on a member.
@@ -22,12 +23,14 @@ type memberCosts struct {
 	slept, writing time.Duration
 }
 
-func (c *Committer) beginCall(txn *Transaction) *commitCall {
+// beginCall also returns the context for the call's work. The caller must finish the call.
+func (c *Committer) beginCall(ctx context.Context, txn *Transaction) (context.Context, *commitCall) {
 	k := &commitCall{c: c, began: c.o.Clock.Now()}
+	ctx, k.explain = c.track(ctx)
 	if txn.CommitInfo != nil {
 		k.report.TxnID = txn.CommitInfo.TxnID()
 	}
-	return k
+	return ctx, k
 }
 
 // prepare waits for backpressure, and while this process has paused the table. Then it prepares the transaction.
@@ -88,6 +91,7 @@ func (k *commitCall) finishWith(ctx context.Context, m *member) (Committed, erro
 
 // finish reports the end of the call, and returns its error.
 func (k *commitCall) finish(ctx context.Context, err error) error {
+	k.explain(&err)
 	k.report.Err = err
 	k.report.Duration = k.c.o.Clock.Now().Sub(k.began)
 	k.c.checker.observe(ctx, k.report)

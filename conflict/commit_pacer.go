@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
+	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/claims"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
@@ -18,6 +20,9 @@ type pacer struct {
 	pacing.Attempts
 	c     *Committer
 	claim *claims.Claim // nil unless the work has asked others to wait
+	// waiting lasts from a wait until the next step that is none, or until endWait.
+	waiting  *holdup.Wait
+	backsOff holdup.Cause // from the last setback
 }
 
 // newPacer returns the pacer of a transaction that begins now. Other work has no budget.
@@ -31,11 +36,41 @@ func (c *Committer) newPacer() *pacer {
 // elapsed returns the time that counts against the budget.
 func (p *pacer) elapsed() time.Duration { return p.c.o.Clock.Now().Sub(p.Began) }
 
-func (p *pacer) next(v pacing.View) pacing.Step {
-	return p.c.writer.Next(&p.Attempts, v, p.c.o.Clock.Now())
+// next returns the next step. If that is a wait, next records its cause in ctx.
+func (p *pacer) next(ctx context.Context, v pacing.View) pacing.Step {
+	step := p.c.writer.Next(&p.Attempts, v, p.c.o.Clock.Now())
+	p.waiting = p.waiting.Then(ctx, p.causeOf(step))
+	return step
 }
 
-func (p *pacer) setBack(s pacing.Setback) { p.SetBack(s, p.c.o.Random()) }
+func (p *pacer) causeOf(step pacing.Step) holdup.Cause {
+	switch step.For {
+	case pacing.ForBackoff:
+		return p.backsOff
+	case pacing.ForTurn:
+		return forTurn
+	case pacing.ForInterval:
+		return forInterval
+	case pacing.ForDecision:
+		return forDecision
+	case pacing.ForClaims, pacing.ForPause:
+		return p.c.line.CauseOf(step)
+	}
+	return holdup.Cause{}
+}
+
+func (p *pacer) endWait() {
+	p.waiting.End()
+	p.waiting = nil
+}
+
+func (p *pacer) setBack(s pacing.Setback) {
+	p.SetBack(s, p.c.o.Random())
+	p.backsOff = forRecovery
+	if s == pacing.LostRace {
+		p.backsOff = retry.Losing
+	}
+}
 
 // runStep carries out a step. follow reads the new versions, and is nil if the work has no use for them.
 func (p *pacer) runStep(ctx context.Context, step pacing.Step, follow func(context.Context) error) error {

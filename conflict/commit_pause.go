@@ -36,7 +36,9 @@ const pauseIDPrefix = "pause-"
 //
 // The commits of this committer wait, too, unless they use the context that work gets. A pause is no lock: if it fails,
 // transactions conflict as usual.
-func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) error) error {
+func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) error) (err error) {
+	ctx, explain := g.c.track(ctx)
+	defer explain(&err)
 	ctx, claim := g.c.line.Pause(ctx)
 	defer claim.End()
 	if err := claim.Raise(g.cleanups.Adopt(ctx)); err != nil {
@@ -55,7 +57,7 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 	defer stop()
 	upholding.Go(func() { g.upholdPause(working, claim) })
 
-	err := work(ctx)
+	err = work(ctx)
 	if lapses := claim.Lapses(); len(lapses) > 0 {
 		return errors.Join(err, lapseError(lapses))
 	}

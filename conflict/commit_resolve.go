@@ -46,7 +46,9 @@ func (f Fate) String() string {
 //
 // After [StillOpen] or an error, ask again later. The next commit of any writer decides. In an idle table, make an
 // empty one: call [GroupCommitter.Pause] with a function that does nothing.
-func (c *Committer) Resolve(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
+func (c *Committer) Resolve(ctx context.Context, e *OutcomeUnknownError) (_ Fate, err error) {
+	ctx, explain := c.track(ctx)
+	defer explain(&err)
 	if e.Offer != "" {
 		return c.resolveOffer(ctx, e)
 	}

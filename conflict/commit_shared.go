@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/interval"
 )
 
@@ -89,6 +90,8 @@ func (c *Committer) checkSharing(t *candidate) error {
 
 // sharing is a committer's part in shared versions: the offers that its transactions wait for, and its collector.
 type sharing struct {
+	waits holdup.Record // of the collector
+
 	storm sync.Once // reports StormSeen
 
 	mu        sync.Mutex

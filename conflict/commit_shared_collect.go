@@ -107,7 +107,7 @@ func (c *Committer) startCollector(singles int) {
 	if s.collector != nil || (s.closed || suspended) && len(s.waiting) == 0 {
 		return
 	}
-	ctx, cancel := context.WithCancel(c.opened)
+	ctx, cancel := context.WithCancel(s.waits.Attach(c.opened))
 	s.collector = &collectorRun{cancel: cancel, round: make(chan struct{}), leading: singles < maxSingles}
 	k := &collector{
 		c: c, run: s.collector, pacer: &pacer{c: c},
@@ -136,6 +136,7 @@ var errRival = errors.New("another process collects offers")
 func (k *collector) collect(ctx context.Context) (err error) {
 	defer host.Recover(&err)
 	defer k.pacer.endClaim()
+	defer k.pacer.endWait()
 	for failures := 0; ; k.endRound() {
 		k.claimIfStarved(ctx)
 		err := k.round(ctx)
@@ -152,6 +153,7 @@ func (k *collector) collect(ctx context.Context) (err error) {
 			failures++
 			o := &k.c.o
 			waits := retry.Waits{First: k.c.writer.Timeout(2), Longest: o.MaxWait, Clock: o.Clock, Random: o.Random}
+			k.pacer.waiting = k.pacer.waiting.Then(ctx, forRecovery)
 			_ = waits.Sleep(ctx, failures) // the next round notices the end of ctx
 		}
 	}
@@ -184,7 +186,7 @@ func (k *collector) endRound() {
 // round takes in new offers, and writes a version if any offer can be decided.
 func (k *collector) round(ctx context.Context) error {
 	c := k.c
-	if step := k.next(prepareTrips * c.writer.Trip()); step.Act == pacing.Wait {
+	if step := k.next(ctx, prepareTrips*c.writer.Trip()); step.Act == pacing.Wait {
 		return k.sitOut(ctx, step)
 	}
 	confirmation := c.confirmer.expect()
@@ -193,7 +195,7 @@ func (k *collector) round(ctx context.Context) error {
 	}
 	k.hurried = false
 	// The offers are read, so the collector is as fast as any writer when the interval ends.
-	for step := k.next(0); step.For == pacing.ForInterval; step = k.next(0) {
+	for step := k.next(ctx, 0); step.For == pacing.ForInterval; step = k.next(ctx, 0) {
 		if err := k.pacer.runStep(ctx, step, nil); err != nil {
 			return err
 		}
@@ -223,15 +225,15 @@ func (k *collector) round(ctx context.Context) error {
 		return k.waitForOffers(ctx)
 	case !logtail.Recent(began.clock, c.now().clock) || !logtail.Recent(began.machine, time.Now()):
 		return nil // the process has stalled, and offers may have expired
-	case k.next(0).Act == pacing.Wait: // by a version that this round has read
+	case k.next(ctx, 0).Act == pacing.Wait: // by a version that this round has read
 		return nil
 	}
 	return k.write(ctx, v, confirmation)
 }
 
 // next returns the step before the next version. lead is as in [pacing.View].
-func (k *collector) next(lead time.Duration) pacing.Step {
-	return k.pacer.next(k.c.newestView(pacing.Collecting, lead))
+func (k *collector) next(ctx context.Context, lead time.Duration) pacing.Step {
+	return k.pacer.next(ctx, k.c.newestView(pacing.Collecting, lead))
 }
 
 // sitOut spends a round waiting.

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
@@ -53,7 +54,7 @@ func (w *offerWaiter) wait(ctx context.Context, moved bool, err error) error {
 	}
 	v := c.newestView(pacing.Offered, 0)
 	v.Collects, v.Leads = w.run != nil, w.local.leading // as they were before the search
-	step := w.pacer.next(v)
+	step := w.pacer.next(ctx, v)
 	if step.Act == pacing.GiveUp {
 		// This error must not match ErrRetriesExhausted, which promises that nothing was written.
 		reason := cmp.Or(w.failure, errors.New("other writers won every version"))
@@ -96,6 +97,7 @@ func (w *offerWaiter) runStep(ctx context.Context, step pacing.Step) error {
 	case step.For != pacing.ForRound:
 		return w.pacer.runStep(ctx, step, w.poll)
 	}
+	defer holdup.Behind(ctx, &w.c.sharing.waits).End()
 	select {
 	case <-w.local.round:
 		return w.c.sharing.failure(w.run)

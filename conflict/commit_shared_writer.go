@@ -280,6 +280,7 @@ func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, 
 // an error the offer may still be accepted.
 func (c *Committer) offerAndWait(ctx context.Context, o *ownOffer, table string, p *pacer) (decision, error) {
 	defer c.sharing.register(o)()
+	defer p.endWait()
 	s := c.newOfferSearch(o.offerName, table, o.txnIDs...)
 	w := &offerWaiter{c: c, offer: o, pacer: p, names: 1 + c.versionsMissed()}
 	for {

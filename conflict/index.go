@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
@@ -116,6 +117,8 @@ func (x *Index) origin() origin {
 // The transaction's Protocol, its Metadata and the values of its Txns are the index's own objects, which all its
 // transactions share. Don't change them: to alter the table, put a changed copy into Actions.
 func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
+	ctx, explain := track(ctx, hedge.Requests(x.log.Guarded()))
+	defer explain(&err)
 	defer host.Recover(&err)
 	ctx, end := labels.Begin(ctx, labels.Select, x.name, x.Head().Metadata)
 	defer end()
@@ -141,6 +144,8 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 // The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then polls the log
 // first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
 func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
+	ctx, explain := track(ctx, hedge.Requests(x.log.Guarded()))
+	defer explain(&err)
 	defer host.Recover(&err)
 	if txn == nil || txn.head == nil || txn.Metadata == nil || txn.ReadVersion != txn.head.Version {
 		return nil, invalid("to select files, pass a transaction from Begin, and don't change its ReadVersion")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -199,6 +200,7 @@ type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	HeadWithBatches func(g *GroupCommitter, ctx context.Context, app *string) (*Head, error)
 	SetOwner        func(*CommitOptions, Owner)
 	SetSize         func(g *GroupCommitter, counted *Head)
+	Track           func(ctx context.Context, requests *holdup.Record) (_ context.Context, explain func(*error))
 	UnlessOvertaken func(g *GroupCommitter, ctx context.Context, began *Head, actions []action.Action, err error) error
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
@@ -24,6 +25,8 @@ type Reads[Request, Result any] struct {
 	// stalled. One that has served several callers is followed by a pause as long as its work, in which other work has
 	// the processors, and its callers return.
 	Heavy bool
+
+	waits holdup.Record
 
 	mu            sync.Mutex
 	running, next *read[Request, Result] // nil if there is none
@@ -60,6 +63,7 @@ const maxGathering = 2 * time.Millisecond
 // Do returns the result of a read that began during the call. All callers of that read get the same result. If Read
 // panics, so does Do.
 func (s *Reads[Request, Result]) Do(ctx context.Context, request Request) (result Result, err error) {
+	defer holdup.Behind(ctx, &s.waits).End()
 	r, number := s.join(ctx, request)
 	select {
 	case <-r.done:
@@ -142,7 +146,7 @@ func (s *Reads[Request, Result]) run(ctx context.Context, r, before *read[Reques
 	for i, c := range r.calls {
 		requests[i] = c.request
 	}
-	ctx = host.Shared(ctx, s.Opened)
+	ctx = s.waits.Attach(host.Shared(ctx, s.Opened))
 	r.result, r.err = s.Read(context.WithValue(ctx, progressKey{}, r.progress), requests)
 }
 

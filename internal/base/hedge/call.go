@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -111,6 +112,9 @@ func (c *call[T]) launch(r *result[T]) {
 func (c *call[T]) await(ctx context.Context, delay time.Duration) (value T, err error) {
 	var winner *attempt
 	defer func() { c.finish(winner) }()
+	cause := holdup.Cause{Kind: holdup.Store, Text: "the store (" + c.Request.String() + ")"}
+	defer holdup.For(ctx, cause).End()
+	defer c.sender.waits.Begin(ctx, cause).End()
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	due := c.began.Add(delay)

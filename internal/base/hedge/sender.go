@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 )
 
 // A Sender knows the open and the recent requests to one store or service. The zero value is ready to use.
@@ -28,7 +30,8 @@ type Sender struct {
 	pinged    time.Time // when the last ping was sent
 	congested time.Time // a response counts as a sign of a queue for as long again as it took
 
-	reads atomic.Int64 // see Reads
+	reads atomic.Int64  // see Reads
+	waits holdup.Record // see Requests
 }
 
 // A class is the requests of one kind and about one size.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -79,6 +80,14 @@ func Count(s logstore.Store, c Counts) {
 func Reads(s logstore.Store) *atomic.Int64 {
 	if g := guardOf(s); g != nil {
 		return &g.sender.reads
+	}
+	return nil
+}
+
+// Requests returns the record of all requests to a store, or nil if the store isn't guarded.
+func Requests(s logstore.Store) *holdup.Record {
+	if g := guardOf(s); g != nil {
+		return &g.sender.waits
 	}
 	return nil
 }

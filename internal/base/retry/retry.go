@@ -16,12 +16,16 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 )
 
 const (
 	firstWait   = 20 * time.Millisecond
 	longestWait = 2 * time.Second
 )
+
+// Losing is the cause of a backoff after a lost race or a conflict.
+var Losing = holdup.Cause{Kind: holdup.Turn, Text: "its turn (it keeps losing to other writers)"}
 
 // A Policy says how long work is repeated. The zero value works.
 type Policy struct {
@@ -95,7 +99,9 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 		case turn != nil && givesWay(err, true):
 			return err
 		default:
+			wait := holdup.For(ctx, Losing)
 			_ = clock.Sleep(ctx, min(waits.After(lost), max(budget.Left(), 0))) // fails only if ctx ends
+			wait.End()
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("not committed: %w, after a conflict: %w", ctx.Err(), err)

@@ -21,6 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 )
 
@@ -130,6 +131,8 @@ func (m *Meter) OnWait(warn func(reason string)) {
 	m.warn = warn
 }
 
+var forCheckpoint = holdup.Cause{Kind: holdup.Maintenance, Text: "maintenance (checkpoints can't keep up)"}
+
 // Wait delays a transaction of some weight until the rate allows for the ones before it. It returns how long it has
 // waited. The transaction counts only after its wait, so calls that wait together go on together, and share a version.
 func (m *Meter) Wait(ctx context.Context, weight int64) (waited time.Duration, err error) {
@@ -140,11 +143,12 @@ func (m *Meter) Wait(ctx context.Context, weight int64) (waited time.Duration, e
 	if delay > 0 {
 		began := time.Now()
 		m.explain(r)
+		defer holdup.For(ctx, forCheckpoint).End()
 		select {
 		case <-time.After(delay):
 		case <-r.ended:
 		case <-ctx.Done():
-			return time.Since(began), fmt.Errorf("slowed down, because checkpoints can't keep up: %w", ctx.Err())
+			return time.Since(began), ctx.Err()
 		}
 		waited = time.Since(began)
 	}

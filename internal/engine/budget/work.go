@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 )
 
 // A Kind is a use of memory. A caller only ever waits for the leases of its own kind.
@@ -101,8 +103,11 @@ func (w *Work) enter(l *Lease) bool {
 	return false
 }
 
+var forMemory = holdup.Cause{Kind: holdup.Memory, Text: "memory (other work has all that MaxCacheBytes allows)"}
+
 // await waits for a lease that is in the queue.
 func (w *Work) await(ctx context.Context, l *Lease) (*Lease, error) {
+	defer holdup.For(ctx, forMemory).End()
 	select {
 	case <-l.granted:
 		return l, nil

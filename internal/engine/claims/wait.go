@@ -2,16 +2,20 @@ package claims
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/pacing"
 )
 
 // await waits until no claim comes before a name, ctx ends, or the budget is spent. It calls waited after each wait.
 func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited func()) {
+	var wait *holdup.Wait
+	defer func() { wait.End() }()
 	for ctx.Err() == nil && !b.Spent() {
 		l.mu.Lock()
 		known := l.before(rank, true)
@@ -20,6 +24,7 @@ func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited f
 		if step.Act != pacing.Wait {
 			return
 		}
+		wait = wait.Then(ctx, l.CauseOf(step))
 		if l.clock.Sleep(ctx, step.Sleep) == nil {
 			l.Poll(ctx)
 		}
@@ -27,6 +32,46 @@ func (l *Line) await(ctx context.Context, rank string, b *retry.Budget, waited f
 			waited()
 		}
 	}
+}
+
+// CauseOf returns the cause of a wait for claims. A wait that only polls for them has none.
+func (l *Line) CauseOf(step pacing.Step) holdup.Cause {
+	if !step.InLine {
+		return holdup.Cause{}
+	}
+	return l.firstCause()
+}
+
+// firstCause describes the first claim that the writer knows. If any claim holds the writer, that one does.
+func (l *Line) firstCause() holdup.Cause {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := afterAll
+	for _, s := range l.others {
+		if !s.expired {
+			first = min(first, s.Name)
+		}
+	}
+	for _, c := range l.own {
+		first = min(first, c.name)
+	}
+	if first == afterAll {
+		return holdup.Cause{}
+	}
+	return l.describe(first)
+}
+
+// describe says what the name of a claim tells. Its end isn't known in advance.
+func (l *Line) describe(name string) holdup.Cause {
+	holder := "another writer"
+	if strings.Contains(name, l.id) {
+		holder = "this process"
+	}
+	origin := fmt.Sprintf("by %s, since %s", holder, timeOf(name).UTC().Format(time.RFC3339))
+	if strings.HasPrefix(name, pausePrefix) {
+		return holdup.Cause{Kind: holdup.Pause, Text: "the end of a pause (" + origin + ")"}
+	}
+	return holdup.Cause{Kind: holdup.Claim, Text: "the end of a claim (" + origin + ", for work that kept losing)"}
 }
 
 // Begin implements [retry.Turns] for a change of rows. If the writer has just polled for claims, it waits for those
@@ -85,6 +130,7 @@ func (l *Line) yieldToOwn(ctx context.Context, b *retry.Budget) {
 	if b.Running() {
 		left = min(left, b.Left())
 	}
+	defer holdup.For(ctx, l.firstCause()).End()
 	select {
 	case <-withdrawn:
 	case <-time.After(left):
@@ -107,6 +153,8 @@ func (l *Line) firstOnRows() (first *Claim) {
 // Admit waits while this process has an exclusive claim that comes before the one in ctx. Commits wait here before they
 // are queued, because the claim's own commit needs the same queue.
 func (l *Line) Admit(ctx context.Context) error {
+	var wait *holdup.Wait
+	defer func() { wait.End() }()
 	for {
 		l.mu.Lock()
 		rank := afterLog
@@ -119,6 +167,7 @@ func (l *Line) Admit(ctx context.Context) error {
 		if !held {
 			return nil
 		}
+		wait = wait.Then(ctx, l.firstCause())
 		select {
 		case <-ended:
 		case <-ctx.Done():

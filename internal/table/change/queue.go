@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -50,7 +51,8 @@ const (
 type Queue struct {
 	target Target
 	calls  gather.Queue[*call]
-	keyed  atomic.Int64 // upserts and deletes by keys that wait or are being committed
+	waits  *holdup.Record // of the groups, also those of the spare queue
+	keyed  atomic.Int64   // upserts and deletes by keys that wait or are being committed
 
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
@@ -59,15 +61,20 @@ type Queue struct {
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
 	target := On(t)
-	target.reservations = &reservations{closed: make(chan struct{}), commits: map[<-chan struct{}]bool{}}
-	q := newQueue(target)
-	q.calls.Spare = &newQueue(target).calls
+	waits := &holdup.Record{}
+	target.reservations = &reservations{
+		closed:  make(chan struct{}),
+		commits: map[<-chan struct{}]bool{},
+		holders: []*holdup.Record{waits, t.CommitWaits()},
+	}
+	q := newQueue(target, waits)
+	q.calls.Spare = &newQueue(target, waits).calls
 	q.calls.InOrder = (*call).sharesApp
 	return q
 }
 
-func newQueue(t Target) *Queue {
-	q := &Queue{target: t}
+func newQueue(t Target, waits *holdup.Record) *Queue {
+	q := &Queue{target: t, waits: waits}
 	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }
@@ -173,7 +180,9 @@ type admission struct {
 // committer would have read an old version. It would also leave out the calls that arrive meanwhile.
 func (q *Queue) newGroup() gather.Group[*call] {
 	if await := q.target.table.AwaitTurn; await != nil {
+		wait := holdup.Behind(q.waits.Attach(q.target.table.Life), q.target.table.CommitWaits())
 		await(2 * q.preparing) // being late would waste a part of each interval
+		wait.End()
 	}
 	g := &admission{apps: map[string]bool{}}
 	return gather.Group[*call]{Admit: g.admit}

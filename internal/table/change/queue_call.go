@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -150,6 +151,7 @@ func (q *Queue) await(c *call) answer {
 
 // stay joins the queue, and waits until the call is answered or can leave. Meanwhile it carries out reruns.
 func (q *Queue) stay(c *call) answer {
+	defer holdup.Behind(c.ctx, q.waits).End()
 	c.done = make(chan struct{})
 	if !q.calls.Join(c) {
 		return answer{err: conflict.ErrClosed}

@@ -164,7 +164,7 @@ func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split 
 	target := q.target.within(budgetOf(calls))
 	target.group = run
 	ctx, stop := q.share(calls, run)
-	answers, err := commitAll(host.Shared(ctx, q.target.table.Life), target, calls)
+	answers, err := commitAll(q.waits.Attach(host.Shared(ctx, q.target.table.Life)), target, calls)
 	interrupted := ctx.Err() != nil
 	stop()
 	q.preparing = cmp.Or(run.preparing, q.preparing)

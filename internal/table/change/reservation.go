@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
 	"github.com/deltaskip/deltaskip/internal/base/gather"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
 )
 
@@ -24,7 +25,8 @@ import (
 // No wait is circular. A call with a granted reservation waits only for earlier ones that are granted, and a function
 // that takes much longer than before loses its reservation.
 type reservations struct {
-	closed chan struct{} // is closed with the queue
+	closed  chan struct{}    // is closed with the queue
+	holders []*holdup.Record // the queues in which calls with reservations commit
 
 	mu       sync.Mutex
 	isClosed bool
@@ -101,8 +103,14 @@ func (r *reservation) tryGrant() (obstacles []<-chan struct{}, granted bool) {
 	return slices.Collect(maps.Keys(s.commits)), true
 }
 
+var forRows = holdup.Cause{Kind: holdup.Turn, Text: "its turn (another call of this process needs the same rows)"}
+
 // wait waits until a channel is closed, or the budget is spent.
 func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *retry.Budget) error {
+	defer holdup.For(ctx, forRows).End()
+	for _, queue := range s.holders {
+		defer holdup.Behind(ctx, queue).End()
+	}
 	for !b.Spent() {
 		var due <-chan time.Time
 		if b.Running() {

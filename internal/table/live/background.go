@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/engine/guard"
 )
 
@@ -29,6 +30,7 @@ type Job struct {
 	grace  time.Duration // how long Close lets the job go on
 	ctx    context.Context
 	cancel context.CancelFunc
+	waits  holdup.Record
 
 	mu     sync.Mutex
 	wanted int64 // the version of the last request; -1 before the first
@@ -63,7 +65,7 @@ func (b *background) after(version int64) {
 // add adds a job. Errors of run are reported, unless Close has interrupted it. Calls of run never overlap.
 func (b *background) add(grace time.Duration, run func(ctx context.Context, version int64) error) *Job {
 	j := &Job{run: run, report: b.report, grace: grace, wanted: -1}
-	j.ctx, j.cancel = context.WithCancel(b.ctx)
+	j.ctx, j.cancel = context.WithCancel(j.waits.Attach(b.ctx))
 	b.jobs = append(b.jobs, j)
 	return j
 }
@@ -161,6 +163,8 @@ func (j *Job) Await(ctx context.Context) error {
 	if done == nil {
 		return nil
 	}
+	defer holdup.For(ctx, holdup.Cause{Kind: holdup.Maintenance, Text: "maintenance"}).End()
+	defer holdup.Behind(ctx, &j.waits).End()
 	select {
 	case <-done:
 		return nil

@@ -11,6 +11,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/freelist"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
@@ -34,6 +36,7 @@ type execution struct {
 	caller context.Context // as passed to Open; if it ends, the scan reports its error
 	ctx    context.Context // also ends with the first error, and when the Reader is released
 	cancel context.CancelCauseFunc
+	waits  *holdup.Call
 
 	batches  chan arrow.RecordBatch // closed when all goroutines have ended
 	lent     chan struct{}          // has an element from sending a batch until the reader drops it
@@ -60,9 +63,11 @@ func start(ctx context.Context, p *plan) *execution {
 	if p.call == nil {
 		r.countSkippedFiles(int64(len(p.files)))
 	}
+	ctx, r.waits = holdup.Track(ctx, hedge.Requests(p.version.Source.Table))
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(r.batches)
+		defer r.waits.End()
 		r.carryOut()
 	}()
 	return r
@@ -185,7 +190,7 @@ func (r *execution) next() (arrow.RecordBatch, error) {
 		batch.Release()
 	}
 	if err := r.caller.Err(); err != nil {
-		return nil, errtext.Errorf("scanning the table: %w", err)
+		return nil, errtext.Errorf("scanning the table: %w", r.waits.Explain(err))
 	}
 	return nil, errtext.Errorf("scanning the table: %w", context.Cause(r.ctx))
 }

@@ -1,0 +1,69 @@
+package holdup
+
+import (
+	"slices"
+	"time"
+)
+
+// long is after how much time a request counts as silent, and a cause that nothing has confirmed counts as over.
+const long = time.Second
+
+// A finding is a cause, with the time for which it is known to have held up some work.
+type finding struct {
+	Cause
+	from, to time.Time
+}
+
+func (f finding) lasted() time.Duration { return f.to.Sub(f.from) }
+
+// dominates reports whether a request is the real cause of a wait that has lasted for some time. For example, a pause
+// may be long over while the listing that would show this gets no response.
+func (f finding) dominates(wait time.Duration) bool {
+	return f.Kind == Store && f.lasted() > min(long, wait/2)
+}
+
+// A search collects the causes in a record, and in the records that it is behind.
+type search struct {
+	now     time.Time
+	visited []*Record // work may wait for itself, for a limited time
+	best    finding   // of the highest kind, and then the longest
+	request finding   // the longest
+}
+
+// find returns the cause of the work's waits, or none. It ignores waits that were cut before a time.
+func (r *Record) find(since time.Time) finding {
+	s := search{now: time.Now()}
+	s.visit(r, since)
+	if s.request.dominates(s.best.lasted()) {
+		return s.request
+	}
+	return s.best
+}
+
+func (s *search) visit(r *Record, since time.Time) {
+	if r == nil || slices.Contains(s.visited, r) {
+		return
+	}
+	s.visited = append(s.visited, r)
+	r.mu.Lock()
+	open := slices.Clone(r.open)
+	cut := r.cut
+	r.mu.Unlock()
+	// When the first call of a queue gives up, the next needs a moment to meet the same cause.
+	if !cut.to.Before(since) && (r.call != nil || s.now.Sub(cut.to) < long) {
+		s.add(cut)
+	}
+	for _, w := range open {
+		s.add(finding{w.cause, w.began, s.now})
+		s.visit(w.behind, w.began)
+	}
+}
+
+func (s *search) add(f finding) {
+	if f.Kind > s.best.Kind || f.Kind == s.best.Kind && f.lasted() > s.best.lasted() {
+		s.best = f
+	}
+	if f.Kind == Store && f.lasted() > s.request.lasted() {
+		s.request = f
+	}
+}
