@@ -15,4 +15,9 @@ func init() {
 		UnlessOvertaken: (*GroupCommitter).unlessOvertaken,
 		SetSize:         (*GroupCommitter).setSize,
 	})
+	bridge.Register(bridge.Losses[GroupCommitter, Conflict, Read]{
+		NameRead:          (*Conflict).nameRead,
+		NameWinner:        (*GroupCommitter).nameWinner,
+		NamePendingWinner: (*GroupCommitter).namePendingWinner,
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
@@ -57,6 +58,7 @@ type confirmation struct {
 
 // A confirmer makes the confirmations of one committer. It is safe for concurrent use.
 type confirmer struct {
+	waits    holdup.Record
 	c        *Committer
 	life     context.Context
 	stop     context.CancelFunc
@@ -78,7 +80,7 @@ type confirmer struct {
 func newConfirmer(c *Committer) *confirmer {
 	k := &confirmer{c: c}
 	k.announce = k.expectAfter
-	k.life, k.stop = context.WithCancel(c.opened)
+	k.life, k.stop = context.WithCancel(k.waits.Attach(c.opened))
 	k.running = cleanup.NewOwner(k.life)
 	return k
 }
@@ -133,6 +135,7 @@ func (k *confirmer) renew() {
 // await returns a confirmation that has ended and still holds, with at least the given number. It returns nil if there
 // is nothing to compare. The caller writes next.
 func (k *confirmer) await(ctx context.Context, number int64) (*confirmation, error) {
+	defer holdup.Behind(ctx, &k.waits).End()
 	for {
 		r, isOwn := k.choose(number)
 		if r == nil {

@@ -20,9 +20,9 @@ type pacer struct {
 	pacing.Attempts
 	c     *Committer
 	claim *claims.Claim // nil unless the work has asked others to wait
-	// waiting lasts from a wait until the next step that is none, or until endWait.
+	// waiting lasts until the next step with another cause, or until endWait.
 	waiting  *holdup.Wait
-	backsOff holdup.Cause // from the last setback
+	retrying holdup.Cause // the last setback; it also explains the attempts between two backoffs
 }
 
 // newPacer returns the pacer of a transaction that begins now. Other work has no budget.
@@ -36,17 +36,18 @@ func (c *Committer) newPacer() *pacer {
 // elapsed returns the time that counts against the budget.
 func (p *pacer) elapsed() time.Duration { return p.c.o.Clock.Now().Sub(p.Began) }
 
-// next returns the next step. If that is a wait, next records its cause in ctx.
+// next returns the next step, and records in ctx what the work is waiting for.
 func (p *pacer) next(ctx context.Context, v pacing.View) pacing.Step {
 	step := p.c.writer.Next(&p.Attempts, v, p.c.o.Clock.Now())
+	if step.Act == pacing.Wait && step.For != pacing.ForBackoff {
+		p.retrying = holdup.Cause{}
+	}
 	p.waiting = p.waiting.Then(ctx, p.causeOf(step))
 	return step
 }
 
 func (p *pacer) causeOf(step pacing.Step) holdup.Cause {
 	switch step.For {
-	case pacing.ForBackoff:
-		return p.backsOff
 	case pacing.ForTurn:
 		return forTurn
 	case pacing.ForInterval:
@@ -56,7 +57,7 @@ func (p *pacer) causeOf(step pacing.Step) holdup.Cause {
 	case pacing.ForClaims, pacing.ForPause:
 		return p.c.line.CauseOf(step)
 	}
-	return holdup.Cause{}
+	return p.retrying
 }
 
 func (p *pacer) endWait() {
@@ -66,9 +67,9 @@ func (p *pacer) endWait() {
 
 func (p *pacer) setBack(s pacing.Setback) {
 	p.SetBack(s, p.c.o.Random())
-	p.backsOff = forRecovery
+	p.retrying = forRecovery
 	if s == pacing.LostRace {
-		p.backsOff = retry.Losing
+		p.retrying = retry.Losing
 	}
 }
 

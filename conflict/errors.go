@@ -259,8 +259,8 @@ func (c *Conflict) What() string {
 	case ConcurrentDeleteRead:
 		if c.Reason == SameRows {
 			return fmt.Sprintf(
-				"rows that this transaction deletes were deleted from %s by a concurrent update: in %s, %s.",
-				c.where(table), c.Path, c.Rows)
+				"rows that this transaction deletes were deleted from %s by a concurrent update: in %s, %s%s.",
+				c.where(table), c.Path, c.Rows, c.readPart(" of"))
 		}
 		return fmt.Sprintf("a file that this transaction read was deleted from %s by a concurrent update: %s%s.",
 			c.where(table), c.Path, c.readPart(""))
@@ -287,6 +287,10 @@ func (c *Conflict) What() string {
 		return fmt.Sprintf("the metadata of %s was changed by a concurrent update%s.", table, c.differences())
 	case ProtocolChanged, UnsupportedFeature:
 		return fmt.Sprintf("the protocol version of %s was changed by a concurrent update%s.", table, c.featurePart())
+	}
+	if c.Predicate != "" {
+		return fmt.Sprintf("a concurrent transaction has written to %s, where this one depends on read %d (%s).",
+			table, c.Read, c.Predicate)
 	}
 	return fmt.Sprintf("a concurrent transaction has written to %s.", table)
 }

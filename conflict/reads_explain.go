@@ -52,6 +52,12 @@ func (r Read) brief() string {
 	return abridged(r.SQL)
 }
 
+// nameRead makes a read the cause of a conflict.
+func (c *Conflict) nameRead(index int, read Read) {
+	c.Read = index
+	c.Predicate = read.brief()
+}
+
 // needsBounds reports whether the statistics program needs more of a column than where it is NULL.
 func (p *probe) needsBounds(c *schema.Column) bool {
 	return slices.ContainsFunc(p.stats.Layout().Demands, func(d colstats.Demand) bool {

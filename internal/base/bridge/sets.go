@@ -204,6 +204,13 @@ type Committers[GroupCommitter, Head, CommitOptions, Owner any] struct {
 	UnlessOvertaken func(g *GroupCommitter, ctx context.Context, began *Head, actions []action.Action, err error) error
 }
 
+// Losses has functions of package conflict, by which a table describes the conflicts that it finds in memory.
+type Losses[GroupCommitter, Conflict, Read any] struct {
+	NameRead          func(c *Conflict, index int, read Read)
+	NameWinner        func(g *GroupCommitter, c *Conflict, from int64)
+	NamePendingWinner func(g *GroupCommitter, c *Conflict, operation string)
+}
+
 // Matchers has functions of package rows, by which a data file confirms what the log says about it.
 type Matchers[Matcher, File, Hit, Hulls any] struct {
 	EachHit         func(m *Matcher, ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error)

@@ -131,10 +131,9 @@ func (w *Wait) end(isCut bool) {
 	}
 	r.open = slices.Delete(r.open, i, i+1)
 	switch {
-	case r.call != nil && r.cut.Kind != 0: // the first cause stays
 	case cut.Kind != 0:
 		r.cut = cut
-	case !isCut && (w.cause.Kind != Store || r.cut.Kind == Store): // a response doesn't show that a pause is over
+	case r.call == nil && w.cause.Kind == r.cut.Kind: // that cause is over
 		r.cut = finding{}
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
 )
 
 const (
@@ -54,8 +52,6 @@ type Place struct {
 	began        time.Time                 // set before granted is closed
 }
 
-var forPlace = holdup.Cause{Kind: holdup.Maintenance, Text: "maintenance (other jobs under the SharedLimit)"}
-
 // AwaitPlace waits until a job may begin. The caller releases the place, which is nil if s is.
 func (s *Shared) AwaitPlace(ctx context.Context, job Job) (*Place, error) {
 	if s == nil {
@@ -63,7 +59,6 @@ func (s *Shared) AwaitPlace(ctx context.Context, job Job) (*Place, error) {
 	}
 	p := &Place{places: &s.places, job: job, granted: make(chan struct{}), released: make(chan struct{})}
 	s.places.enter(p)
-	defer holdup.For(ctx, forPlace).End()
 	select {
 	case <-p.granted:
 		p.watching.Go(p.watch)

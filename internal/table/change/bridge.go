@@ -12,5 +12,6 @@ import (
 var (
 	viewOps        = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 	matcherOps     = bridge.Of[bridge.Matchers[rows.Matcher, rows.File, rows.Hit, datacolumn.Hulls]]()
+	lossOps        = bridge.Of[bridge.Losses[conflict.GroupCommitter, conflict.Conflict, conflict.Read]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )

@@ -39,10 +39,11 @@ type bundle struct {
 	x     *execution
 
 	// These are of the current attempt.
-	snapshot *snapshot
-	members  []*call // in the order in which they take effect
-	writes   *overlay.Overlay
-	reads    overlay.Selection
+	snapshot  *snapshot
+	members   []*call // in the order in which they take effect
+	writes    *overlay.Overlay
+	reads     overlay.Selection
+	operation string // of the members that write
 }
 
 // transactAll commits transactions as one version. The error is that of the commit as a whole, which is also in the
@@ -75,6 +76,7 @@ func (b *bundle) attempt(ctx context.Context) error {
 	x.discardAll()
 	x.result = Result{Attempts: x.result.Attempts + 1, Conflicts: x.result.Conflicts}
 	b.members, b.writes, b.reads = nil, &overlay.Overlay{}, nil
+	b.operation = ""
 	txn, _, err := x.beginReading(ctx)
 	if err == nil && x.needsNewest(txn) {
 		txn, err = x.beginNewest(ctx)
@@ -101,7 +103,7 @@ func (b *bundle) check(ctx context.Context) error {
 	for _, c := range b.calls {
 		switch t := c.t; t.now {
 		case stacked: // on the writes of an attempt that wasn't committed
-			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion))
+			t.lose(ctx, t.conflictWithVersion(b.snapshot.Txn.ReadVersion, &overlay.Overlay{}))
 		case valid:
 			id := versionID{t.checked.ReadVersion, live.DefinitionOf(t.checked)}
 			byVersion[id] = append(byVersion[id], t)
@@ -124,7 +126,7 @@ func (b *bundle) admit(ctx context.Context) (losers []*call) {
 	for _, c := range b.calls {
 		t := c.t
 		if t.now == valid && b.writes.Touches(t.tx.reads...) {
-			t.lose(ctx, b.conflictWithMembers())
+			t.lose(ctx, b.conflictWithMembers(t))
 		}
 		switch {
 		case !t.now.inQueue(): // an earlier attempt has sent it back
@@ -138,11 +140,6 @@ func (b *bundle) admit(ctx context.Context) (losers []*call) {
 		}
 	}
 	return losers
-}
-
-// conflictWithMembers returns the conflict of a transaction that has lost to the bundle's own version.
-func (b *bundle) conflictWithMembers() *conflict.Conflict {
-	return rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion+1)
 }
 
 // fits reports whether the last run of a transaction may share a version with the members. A rerun may be of another
@@ -164,6 +161,7 @@ func (b *bundle) add(c *call) {
 	b.reads.Add(c.t.tx.reads...)
 	if c.t.tx.refusal == nil {
 		b.writes.Apply(c.t.tx.own.Edits...)
+		b.noteOperation(c)
 	}
 }
 
@@ -185,7 +183,7 @@ func (b *bundle) rerunAll(ctx context.Context, losers []*call) error {
 			return notCommitted(ctx)
 		}
 		if c.t.now == stacked && !b.fits(c) { // it waits for a bundle of its new kind
-			c.t.lose(ctx, b.conflictWithMembers())
+			c.t.lose(ctx, b.conflictWithMembers(c.t))
 		}
 		if c.t.now == stacked && !b.holdsBack(c) {
 			b.add(c)
@@ -242,10 +240,10 @@ func (b *bundle) rerun(ctx context.Context, c *call) {
 		t.overran = true
 	case <-ctx.Done():
 	}
-	t.lose(ctx, b.conflictWithMembers())
-	t.on(event)
 	b.writes = &overlay.Overlay{} // the function goes on with the old one, so what it sees never changes
 	b.writes.Apply(edits...)
+	t.lose(ctx, b.conflictWithMembers(t))
+	t.on(event)
 }
 
 // work returns the net effect of the members, and what the table's history says about it.

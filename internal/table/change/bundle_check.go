@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
@@ -56,14 +55,14 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 		return notCommitted(ctx)
 	}
 	for _, t := range same {
-		switch reason := d.conflictWith(t.tx.reads); {
+		switch {
 		case t.isContradicted(ctx, s.state.Log(), v):
-			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, d.to))
-		case reason == nil:
+			t.lose(ctx, t.conflictWithVersion(d.to, &overlay.Overlay{}))
+		case !d.touches(t.tx.reads):
 		case d.onlyMoves(t.tx.reads):
 			t.tx.noteMove()
 		default:
-			t.lose(ctx, reason)
+			t.lose(ctx, t.conflictWithDifference(d))
 		}
 		t.checked = v.Txn
 	}
@@ -105,7 +104,7 @@ func (b *committedBundle) overtake(ctx context.Context, calls []*call) {
 		t := c.t
 		missed := c.slow && t.now == valid && t.checked.ReadVersion < b.version
 		if missed && t.tx.snapshot.definition.Same(b.definition) && b.writes.Touches(t.tx.reads...) {
-			t.lose(ctx, rowConflict(conflict.ConcurrentWrite, b.version))
+			t.lose(ctx, t.conflictWithVersion(b.version, b.writes))
 		}
 	}
 }
@@ -234,27 +233,9 @@ func (v *View) partsOnlyIn(ctx context.Context, own, other []File) (parts []file
 	return parts, err
 }
 
-// conflictWith returns why some reads have other rows in the newer version, or nil if they have the same.
-func (d *difference) conflictWith(reads overlay.Selection) *conflict.Conflict {
-	if d.doubt != nil {
-		return d.doubt
-	}
-	if c := d.firstOf(&d.gone, conflict.ConcurrentDeleteRead, reads); c != nil {
-		return c
-	}
-	return d.firstOf(&d.come, conflict.ConcurrentAppend, reads)
-}
-
-func (d *difference) firstOf(rows *overlay.Overlay, kind conflict.Kind, reads overlay.Selection) *conflict.Conflict {
-	i := slices.IndexFunc(reads, func(s *overlay.Selector) bool { return rows.Touches(s) })
-	if i < 0 {
-		return nil
-	}
-	c := rowConflict(kind, d.to)
-	if _, found, _ := rows.NetOf(reads[i]); len(found) > 0 { // after an error, there is no row to name
-		c.Path, c.Rows = found[0].Path, fmt.Sprint("row ", found[0].Position)
-	}
-	return c
+// touches reports whether some reads may have other rows in the newer version.
+func (d *difference) touches(reads overlay.Selection) bool {
+	return d.doubt != nil || d.gone.Touches(reads...) || d.come.Touches(reads...)
 }
 
 // maxMovedRows limits the rows that onlyMoves pairs. It may have to compare each with each.
@@ -299,15 +280,4 @@ func distinctRows(side *overlay.Overlay, reads overlay.Selection) (rows []*overl
 		}
 	}
 	return rows, true
-}
-
-// serializable is the level of all transactions. Under WriteSerializable, the rows of a blind append would be phantoms.
-var serializable = conflict.Isolation{Level: conflict.Serializable, Source: "a transaction that scans"}
-
-// rowConflict returns a conflict with a version, or with one before it.
-func rowConflict(kind conflict.Kind, version int64) *conflict.Conflict {
-	return &conflict.Conflict{
-		Kind: kind, Reason: conflict.RowsMatch, Isolation: serializable, Read: -1,
-		Winner: conflict.WinnerInfo{Version: version},
-	}
 }

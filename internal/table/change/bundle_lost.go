@@ -65,5 +65,5 @@ func (b *bundle) causesAmong(ctx context.Context, all []*transaction) ([]*transa
 	suspects := slices.DeleteFunc(slices.Clone(all), otherDefinition)
 	d, free := b.compare(ctx, b.snapshot.Txn, newest, suspects)
 	defer free()
-	return slices.DeleteFunc(suspects, func(t *transaction) bool { return d.conflictWith(t.tx.reads) == nil }), nil
+	return slices.DeleteFunc(suspects, func(t *transaction) bool { return !d.touches(t.tx.reads) }), nil
 }

@@ -107,7 +107,9 @@ func (x *execution) checkSameRows(
 	case kind == 0:
 		return nil
 	}
-	return &outdatedError{conflict: rowConflict(kind, x.view.Txn.ReadVersion), since: old.ReadVersion, what: what}
+	c := rowConflict(kind, x.view.Txn.ReadVersion)
+	lossOps.NameRead(c, 0, read)
+	return &outdatedError{conflict: c, since: old.ReadVersion, what: what}
 }
 
 // compareRows returns the kind of the conflict for checkSameRows, or 0 if there is none.

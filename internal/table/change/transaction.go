@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/base/retry"
@@ -40,6 +42,7 @@ type transaction struct {
 	checked   *conflict.Transaction // the newest version in which a valid run is known to hold
 	overran   bool                  // a bundle has had to go on without its rerun
 	conflicts []*conflict.Conflict
+	id        string // names the call in the events of its conflicts; empty before the first
 	budget    *retry.Budget
 
 	// Only the caller's goroutine uses these.
@@ -237,7 +240,10 @@ func (t *transaction) lose(ctx context.Context, reason *conflict.Conflict) {
 	t.on(overtaken)
 	t.conflicts = append(t.conflicts, reason)
 	t.budget.Lose()
-	t.state.ObserveConflict(host.OnBehalfOf(ctx, t.caller), t.tx.snapshot.Txn.ReadVersion+1, reason)
+	if t.id == "" {
+		t.id = uuid.NewString()
+	}
+	t.state.ObserveConflict(host.OnBehalfOf(ctx, t.caller), t.id, t.tx.snapshot.Txn.ReadVersion+1, reason)
 }
 
 // giveUp returns the answer of a transaction that has spent its budget.

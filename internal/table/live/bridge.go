@@ -15,5 +15,6 @@ var (
 		conflict.GroupCommitter, deltalog.Head, conflict.CommitOptions, opening.Owner,
 	]]()
 	logOps         = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
+	lossOps        = bridge.Of[bridge.Losses[conflict.GroupCommitter, conflict.Conflict, conflict.Read]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 )

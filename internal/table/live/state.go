@@ -219,8 +219,18 @@ func (s *State) Report(err error) { s.reporter.report(err) }
 
 // ObserveConflict tells the program's observer of a conflict that was found without the committer. from is the first
 // version that the loser had not seen.
-func (s *State) ObserveConflict(ctx context.Context, from int64, c *conflict.Conflict) {
-	s.observe(ctx, conflict.Checked{From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c})
+func (s *State) ObserveConflict(ctx context.Context, txnID string, from int64, c *conflict.Conflict) {
+	s.observe(ctx, conflict.Checked{
+		TxnID: txnID, From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c,
+	})
+}
+
+// NameWinner completes such a conflict, whose winner is among the versions from a given one to Winner.Version.
+func (s *State) NameWinner(c *conflict.Conflict, from int64) { lossOps.NameWinner(s.group, c, from) }
+
+// NamePendingWinner is like [State.NameWinner] for a version that the table has yet to commit.
+func (s *State) NamePendingWinner(c *conflict.Conflict, operation string) {
+	lossOps.NamePendingWinner(s.group, c, operation)
 }
 
 // observeScan reports a scan. Without an observer, it warns once if a shared limit is too small: the cause may be

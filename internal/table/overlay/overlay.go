@@ -127,6 +127,20 @@ func (o *Overlay) Touches(selectors ...*Selector) bool {
 	})
 }
 
+// Touched returns the keys or predicates of a selector that choose a row which the overlay removes or adds.
+func (o *Overlay) Touched(s *Selector) *Selector {
+	if s.Columns != nil {
+		x := o.indexFor(s)
+		return s.where(func(t *term) bool { return len(x.rows[t.text]) > 0 })
+	}
+	return s.where(func(t *term) bool {
+		return slices.ContainsFunc(o.changed, func(r *Row) bool {
+			match, _ := t.matches(r) // only messages depend on it
+			return match
+		})
+	})
+}
+
 // View returns the rows that a selector chooses after the edits, given those that it chooses below the overlay. These
 // may lack rows that the overlay removes.
 func (o *Overlay) View(s *Selector, below []*Row) (rows []*Row, err error) {

@@ -1,0 +1,448 @@
+package deltaskip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/backlog"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/engine/claims"
+	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
+	"github.com/deltaskip/deltaskip/records"
+)
+
+type waitingRow struct{ ID, N int64 }
+
+// A waitingService has a table, a committer and a joiner on a remote store that can fall silent.
+type waitingService struct {
+	mem          *storetest.Mem
+	silent       atomic.Pointer[string] // requests whose names contain this text get no response
+	rejects      atomic.Bool            // the store is too busy for commits
+	silentWrites atomic.Bool            // commits get no response
+	serial       atomic.Int64
+	table        *Table
+	collector    *Collector
+	committer    *conflict.GroupCommitter
+	joiner       *conflict.Joiner[int, int]
+	logged       lockedText
+}
+
+type lockedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedText) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *lockedText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func (s *waitingService) fault(c storetest.Call) storetest.Fault {
+	return func(ctx context.Context, do func() error) error {
+		time.Sleep(20*time.Millisecond + time.Microsecond) // no response comes exactly at a deadline
+		isCommit := c.Op == storetest.PutIfAbsent && strings.HasSuffix(c.Name, ".json")
+		part := s.silent.Load()
+		if part != nil && strings.Contains(c.Name, *part) || isCommit && s.silentWrites.Load() {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if isCommit && s.rejects.Load() {
+			return logstore.ErrNotWritten
+		}
+		return do()
+	}
+}
+
+func newWaitingService(t *testing.T, properties map[string]string) *waitingService {
+	s := &waitingService{mem: &storetest.Mem{}}
+	store := storetest.Faulty(s.mem, s.fault)
+	o := Options{NoChecksums: true, NoMaintenance: true}
+	o.Commit.Observer = conflict.Log(slog.New(slog.NewTextHandler(&s.logged, nil)))
+	var err error
+	s.table, err = CreateFor[waitingRow](t.Context(), store, Definition{Keys: []string{"ID"}}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.table.Close)
+	for id := range int64(2) {
+		if _, err := AppendRows(t.Context(), s.table, []waitingRow{{ID: id}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := s.table.SetProperties(t.Context(), properties); len(properties) > 0 && err != nil {
+		t.Fatal(err)
+	}
+	if s.committer, err = conflict.OpenCommitter(t.Context(), store, o.Commit); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.committer.Close)
+	t.Cleanup(func() {
+		s.silent.Store(nil)
+		s.rejects.Store(false)
+		s.silentWrites.Store(false)
+	})
+	s.collector = &Collector{Table: s.table, MaxDelay: time.Millisecond}
+	s.joiner = &conflict.Joiner[int, int]{Committer: s.committer}
+	s.joiner.Build = func(ctx context.Context, _ []int) (*Transaction, error) { return s.begin(ctx) }
+	return s
+}
+
+// begin returns a transaction of the committer that appends a file.
+func (s *waitingService) begin(ctx context.Context) (*Transaction, error) {
+	txn, err := s.committer.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	txn.Actions = []Action{&Add{
+		Path: fmt.Sprintf("%d.parquet", s.serial.Add(1)), Size: 1, DataChange: true, PartitionValues: map[string]*string{},
+	}}
+	return txn, nil
+}
+
+func failureOf[T any](_ T, err error) error { return err }
+
+// waitingCalls are the routes by which a call commits.
+var waitingCalls = map[string]func(context.Context, *waitingService) error{
+	"Append": func(ctx context.Context, s *waitingService) error {
+		return failureOf(AppendRows(ctx, s.table, []waitingRow{{ID: 9}}))
+	},
+	"Upsert": func(ctx context.Context, s *waitingService) error {
+		return failureOf(UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: 1}}, "ID"))
+	},
+	"Delete": func(ctx context.Context, s *waitingService) error { return failureOf(s.table.Delete(ctx, "ID = 1")) },
+	"Update": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Update(ctx, "ID = 1", Set(struct{ N int64 }{2})))
+	},
+	"Overwrite": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Overwrite(ctx, OverwriteOptions{}, func(func(arrow.RecordBatch, error) bool) {}))
+	},
+	"Transact": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Transact(ctx, func(tx *Tx) error { return failureOf(tx.Delete(ctx, "ID = 1")) }))
+	},
+	"Alter": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.SetProperties(ctx, map[string]string{"owner": "me"}))
+	},
+	"Compact": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Compact(ctx, CompactOptions{}))
+	},
+	"Pause": func(ctx context.Context, s *waitingService) error {
+		return s.table.Pause(ctx, func(context.Context) error { return nil })
+	},
+	"Collector": func(ctx context.Context, s *waitingService) error {
+		batch, err := records.Batch([]waitingRow{{ID: 9}})
+		if err != nil {
+			return err
+		}
+		defer batch.Release()
+		return failureOf(s.collector.Append(ctx, "", 0, batch))
+	},
+	"Committer": func(ctx context.Context, s *waitingService) error {
+		txn, err := s.begin(ctx)
+		if err != nil {
+			return err
+		}
+		return failureOf(s.committer.Commit(ctx, txn))
+	},
+	"Joiner": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.joiner.Commit(ctx, []int{1}, 0))
+	},
+}
+
+// expectWait makes several calls, so that most wait behind others, and checks what they say at their deadlines.
+func (s *waitingService) expectWait(t *testing.T, route, want string) {
+	var calls sync.WaitGroup
+	limits := []time.Duration{3000, 3000, 3010, 3030, 4500}
+	if route == "Pause" { // further ones would wait for the first
+		limits = limits[:1]
+	}
+	for _, limit := range limits {
+		calls.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), limit*time.Millisecond)
+			defer cancel()
+			expectCause(t, waitingCalls[route](ctx, s), context.DeadlineExceeded, want)
+		})
+		synctest.Wait()
+	}
+	calls.Wait()
+}
+
+func expectCause(t *testing.T, err, end error, want string) {
+	t.Helper()
+	if !errors.Is(err, end) {
+		t.Errorf("the error is %v, want %v", err, end)
+		return
+	}
+	if text := err.Error(); strings.Count(text, "while waiting for ") != 1 || !strings.Contains(text, "for "+want) {
+		t.Errorf("want a wait for %s: %v", want, err)
+	}
+}
+
+// pauseByOther pauses the table from another process while work runs.
+func (s *waitingService) pauseByOther(t *testing.T, work func()) {
+	other, err := Open(t.Context(), s.mem, Options{NoChecksums: true, NoMaintenance: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	err = other.Pause(t.Context(), func(context.Context) error {
+		time.Sleep(time.Second)
+		work()
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWaitsNameTheirCauses(t *testing.T) {
+	const otherPause = "the end of a pause (by another writer, since 2000-01-01T"
+	causes := map[string]struct {
+		properties map[string]string
+		play       func(t *testing.T, s *waitingService, route string)
+	}{
+		"pause": {play: func(t *testing.T, s *waitingService, route string) {
+			s.pauseByOther(t, func() { s.expectWait(t, route, otherPause) })
+		}},
+		"pause with shared versions": {
+			properties: map[string]string{conflict.SharedVersionsProperty: "true"},
+			play: func(t *testing.T, s *waitingService, route string) {
+				s.pauseByOther(t, func() { s.expectWait(t, route, otherPause) })
+			},
+		},
+		"own pause": {play: func(t *testing.T, s *waitingService, route string) {
+			pause := s.table.Pause
+			if route == "Committer" || route == "Joiner" {
+				pause = s.committer.Pause
+			}
+			_ = pause(t.Context(), func(context.Context) error {
+				time.Sleep(time.Second)
+				s.expectWait(t, route, "the end of a pause (by this process")
+				return nil
+			})
+		}},
+		"claim": {play: func(t *testing.T, s *waitingService, route string) {
+			if route == "Pause" { // it comes before all claims
+				return
+			}
+			ctx, turns := claims.NewLine(s.mem, nil).Exclusive(t.Context())
+			claim := turns.(*claims.Claim)
+			defer claim.End()
+			if err := claim.Raise(ctx); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * time.Second) // claims of about the same age race with each other
+			announcement := claims.Announcement(ctx)
+			next := deltalog.CommitName(s.table.Head().Version + 1)
+			if err := s.mem.Put(ctx, next, action.Append(nil, announcement)); err != nil {
+				t.Fatal(err)
+			}
+			s.expectWait(t, route, "the end of a claim (by another writer")
+		}},
+		"interval": {
+			properties: map[string]string{conflict.IntervalProperty: "1m"},
+			play: func(t *testing.T, s *waitingService, route string) {
+				s.expectWait(t, route, "its turn (the table has "+conflict.IntervalProperty)
+			},
+		},
+		"silent store": {play: func(t *testing.T, s *waitingService, route string) {
+			s.silent.Store(new(""))
+			s.expectWait(t, route, "the store (")
+		}},
+		"silent commit": {play: func(t *testing.T, s *waitingService, route string) {
+			s.silentWrites.Store(true)
+			s.expectWait(t, route, "the store (")
+		}},
+		"busy store": {play: func(t *testing.T, s *waitingService, route string) {
+			s.rejects.Store(true)
+			s.expectWait(t, route, "the store (")
+		}},
+		"silent store after a pause": {play: func(t *testing.T, s *waitingService, route string) {
+			s.pauseByOther(t, func() { s.expectWait(t, route, otherPause) })
+			s.silent.Store(new("_delta_log"))
+			s.expectWait(t, route, "the store (")
+		}},
+	}
+	for name, cause := range causes {
+		for route := range waitingCalls {
+			t.Run(name+"/"+route, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { cause.play(t, newWaitingService(t, cause.properties), route) })
+			})
+		}
+	}
+}
+
+func TestWaitForCheckpointsIsNamed(t *testing.T) {
+	for _, route := range []string{"Append", "Committer", "Joiner"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWaitingService(t, nil)
+			for _, log := range []*deltalog.Log{s.table.log, s.committer.Log()} {
+				meter := &logOps.State(log).Backlog
+				defer meter.End(meter.Begin(0), true)
+				time.Sleep(10 * time.Second)
+				meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})
+				_, _ = meter.Wait(t.Context(), 1<<40)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				if ofCommitter := route == "Committer" || route == "Joiner"; ofCommitter == (log != s.table.log) {
+					expectCause(t, waitingCalls[route](ctx, s), context.DeadlineExceeded, "maintenance")
+				}
+			}
+		})
+	}
+}
+
+func TestCanceledWaitMatchesItsCauseAndIsLogged(t *testing.T) {
+	for _, route := range []string{"Append", "Upsert", "Committer", "Joiner"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWaitingService(t, nil)
+			s.pauseByOther(t, func() {
+				ofOtherCall := fmt.Errorf("another call: %w", ErrAlreadyCommitted)
+				ctx, cancel := context.WithCancelCause(t.Context())
+				time.AfterFunc(time.Second, func() { cancel(ofOtherCall) })
+				err := waitingCalls[route](ctx, s)
+				expectCause(t, err, context.Canceled, "the end of a pause")
+				if !errors.Is(err, ofOtherCall) || errors.Is(err, ErrAlreadyCommitted) {
+					t.Errorf("%s must match the cause, and nothing within it: %v", route, err)
+				}
+			})
+			if logged := s.logged.String(); !strings.Contains(logged, "while waiting for the end of a pause") {
+				t.Errorf("%s: the log lacks the pause:\n%s", route, logged)
+			}
+		})
+	}
+}
+
+func TestUnknownOutcomeKeepsItsTypeAndNamesTheRequest(t *testing.T) {
+	for _, route := range []string{"Append", "Upsert", "Collector", "Committer", "Joiner"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newWaitingService(t, nil)
+			next := deltalog.CommitName(s.table.Head().Version + 1)
+			s.silentWrites.Store(true)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			err := waitingCalls[route](ctx, s)
+			expectCause(t, err, context.DeadlineExceeded, "the store (writing "+next)
+			if _, ok := err.(*OutcomeUnknownError); !ok {
+				t.Errorf("%s: the error is a %T", route, err)
+			}
+		})
+	}
+}
+
+func TestReadsDoNotBlameAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newWaitingService(t, nil)
+		s.pauseByOther(t, func() {
+			var calls sync.WaitGroup
+			calls.Go(func() { s.expectWait(t, "Upsert", "the end of a pause") })
+			time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := s.table.Transact(ctx, func(*Tx) error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+			if err != context.DeadlineExceeded {
+				t.Errorf("a slow function has waited for nothing: %v", err)
+			}
+			calls.Wait()
+		})
+		s.silent.Store(new(""))
+		var calls sync.WaitGroup
+		for range 3 {
+			calls.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+				defer cancel()
+				expectCause(t, failureOf(s.table.Count(ctx, Where("N = 0"))), context.DeadlineExceeded, "the store (")
+			})
+		}
+		calls.Wait()
+	})
+}
+
+func TestWaitForMemoryIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newWaitingService(t, nil)
+		for kind := range budget.Spare {
+			lease, err := s.table.live.Cache.Work().Reserve(t.Context(), kind, 1<<40)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer lease.Release()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, err := range s.table.Scan(ctx, Query{}) {
+			expectCause(t, err, context.DeadlineExceeded, "memory")
+		}
+	})
+}
+
+func TestConflictWithinATableNamesItsRead(t *testing.T) {
+	reads := map[string]struct {
+		query Query
+		want  string
+	}{
+		"keys":      {Where("ID IN (0, 1)"), "id IN (1L)"},
+		"predicate": {Where("ID > 0"), "ID > 0"},
+	}
+	for name, read := range reads {
+		for _, thinking := range []time.Duration{0, time.Second} { // in one bundle, or after the winner's commit
+			synctest.Test(t, func(t *testing.T) {
+				s := newWaitingService(t, nil)
+				var calls sync.WaitGroup
+				var losses atomic.Int64
+				for i := range 4 {
+					calls.Go(func() {
+						result, err := s.table.Transact(t.Context(), func(tx *Tx) error {
+							if _, err := tx.Count(t.Context(), read.query); err != nil {
+								return err
+							}
+							time.Sleep(time.Duration(i) * thinking)
+							rows := []waitingRow{{ID: 1, N: s.serial.Add(1)}}
+							return failureOf(UpsertRowsIn(t.Context(), tx, UpsertOptions{Keys: []string{"ID"}}, rows))
+						})
+						if err != nil {
+							t.Error(err)
+						}
+						for _, c := range result.Conflicts {
+							losses.Add(1)
+							if !strings.Contains(c.Error(), read.want) || c.Winner.Operation != "MERGE" {
+								t.Errorf("%s: want %s and a MERGE: %v", name, read.want, c)
+							}
+						}
+					})
+				}
+				calls.Wait()
+				logged := s.logged.String()
+				if n := losses.Load(); n == 0 || strings.Count(logged, read.want) != int(n) {
+					t.Errorf("%s: %d conflicts, and the log:\n%s", name, n, logged)
+				}
+				if strings.Contains(logged, `txnId=""`) || strings.Contains(logged, `operation=""`) {
+					t.Errorf("%s: a record lacks its id or the winner's operation:\n%s", name, logged)
+				}
+			})
+		}
+	}
+}
