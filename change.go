@@ -133,7 +133,9 @@ func (t *Table) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeR
 }
 
 // DeleteKeysWith is [Table.DeleteKeys] with options, such as the number of a batch.
-func (t *Table) DeleteKeysWith(ctx context.Context, keys arrow.RecordBatch, o ChangeOptions) (_ ChangeResult, err error) {
+func (t *Table) DeleteKeysWith(
+	ctx context.Context, keys arrow.RecordBatch, o ChangeOptions,
+) (_ ChangeResult, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	defer t.enter().Leave(ctx)

@@ -115,7 +115,8 @@ func (s *waitingService) begin(ctx context.Context) (*Transaction, error) {
 		return nil, err
 	}
 	txn.Actions = []Action{&Add{
-		Path: fmt.Sprintf("%d.parquet", s.serial.Add(1)), Size: 1, DataChange: true, PartitionValues: map[string]*string{},
+		Path: fmt.Sprintf("%d.parquet", s.serial.Add(1)), Size: 1, DataChange: true,
+		PartitionValues: map[string]*string{},
 	}}
 	return txn, nil
 }

@@ -133,7 +133,7 @@ func (w *Wait) end(isCut bool) {
 	switch {
 	case cut.Kind != 0:
 		r.cut = cut
-	case r.call == nil && w.cause.Kind == r.cut.Kind: // that cause is over
+	case r.call == nil && w.cause.Kind == r.cut.Kind && r.cut.Kind != Store: // other requests may still fail
 		r.cut = finding{}
 	}
 }
