@@ -125,76 +125,60 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 	if err != nil {
 		return errtext.Errorf("deltaskip: restoring version %d: %w", r.then.Version, err)
 	}
-	if r.o.DryRun || len(txn.Actions) == 0 {
+	if len(txn.Actions) == 0 {
 		return nil
 	}
 	txn.CommitInfo = r.describe()
+	if r.o.DryRun {
+		return r.t.Validate(ctx, txn)
+	}
 	r.result.Committed, err = r.t.Commit(ctx, txn)
 	return err
 }
 
-// compare adds the actions for the files that only one of the versions has. It returns those to restore. A dry run only
-// counts the removes.
-func (r *restoration) compare(ctx context.Context, txn *Transaction) (adds []*Add, err error) {
+// compare adds the actions for the files that only one of the versions has. It returns those to restore.
+func (r *restoration) compare(ctx context.Context, txn *Transaction) ([]*Add, error) {
 	// Without LowMemory, the snapshot keeps the index that shows which files the undone commits name.
 	now, err := r.t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion})
 	if err != nil {
 		return nil, err
 	}
 	defer now.Close()
-	// A stray remove only matters for a file that the restore leaves alone. So restore deletes its file's entry.
-	removers := map[string]int64{}
-	noteRemover := func(path, vector []byte) {
-		if version, found := removalOps.Remover(now, path, vector); found {
-			removers[action.CanonicalPath(string(path))] = version
-		}
+	d, err := r.differenceTo(ctx, now, nil)
+	if err == nil && len(d.respelled) > 0 {
+		d, err = r.differenceTo(ctx, now, d.respelled)
 	}
-	definitions := txn.Actions
-	size := r.t.live.NewCommitSize() // beyond its limit, files are only counted for the refusal
-	restore := func(a *Add) {
-		delete(removers, action.CanonicalPath(a.Path))
-		r.result.FilesRestored++
-		r.result.BytesRestored += a.Size
-		a.DataChange = true
-		if size.AddFile(a) {
-			adds = append(adds, a)
-		}
-	}
-	at := r.t.state.Now().UnixMilli()
-	var removed []string
-	remove := func(a *Add) {
-		r.result.FilesRemoved++
-		r.result.BytesRemoved += a.Size
-		removal := a.Removal(&at, true)
-		if size.AddFile(removal) && !r.o.DryRun {
-			removed = append(removed, a.Path)
-			txn.Actions = append(txn.Actions, removal)
-		}
-	}
-	restored, replaced, err := differenceOps.Diff(ctx, r.then, now, restore, remove, noteRemover)
 	if err != nil {
 		return nil, err
 	}
-	needsCommit := r.result.FilesRestored+r.result.FilesRemoved > 0 || r.result.DefinitionChanged
-	if needsCommit {
-		size.Add(definitions...)
-		size.Add(r.describe())
+	r.result.FilesRestored = d.restored.Files
+	r.result.BytesRestored = d.restored.Bytes
+	r.result.FilesRemoved = d.removed.Files
+	r.result.BytesRemoved = d.removed.Bytes
+	r.result.RowsBefore = d.now.Rows
+	r.result.RowsAfter = d.then.Rows
+	r.size = deltalog.Size{Files: d.then.Files, Bytes: d.then.Bytes}
+	if d.restored.Files+d.removed.Files > 0 || r.result.DefinitionChanged {
+		d.size.Add(txn.Actions...)
+		d.size.Add(r.describe())
 	}
-	if err := size.Err(); err != nil {
+	if err := d.size.Err(); err != nil {
 		return nil, err
 	}
-	if err := checkKeptFiles(removers); err != nil {
+	if err := checkKeptFiles(d.removers); err != nil {
 		return nil, err
 	}
-	r.size = deltalog.Size{Files: restored.Files, Bytes: restored.Bytes}
-	r.result.RowsBefore = replaced.Rows
-	r.result.RowsAfter = restored.Rows
-	for _, a := range adds {
+	var removed []string
+	for _, removal := range d.removes {
+		removed = append(removed, removal.Path)
+		txn.Actions = append(txn.Actions, removal)
+	}
+	for _, a := range d.adds {
 		txn.Actions = append(txn.Actions, a)
 	}
 	transactionOps.ConfirmPaths(txn, removed...)
-	txn.WrittenSince, err = r.removedSince(ctx, now, adds)
-	return adds, err
+	txn.WrittenSince, err = r.removedSince(ctx, now, d.adds)
+	return d.adds, err
 }
 
 // checkKeptFiles returns an error if a restore would keep a file that the next checkpoint may drop, after a stray

@@ -75,6 +75,9 @@ func (c *Checker) admit(ctx context.Context, txn *Transaction, w writer) (*candi
 	if err := checkRearrangement(ctx, txn, w); err != nil {
 		return nil, err
 	}
+	if err := c.keepNullPartitions(ctx, t, w); err != nil {
+		return nil, err
+	}
 	if err := t.admitRowIDs(ctx, w); err != nil {
 		return nil, err
 	}

@@ -374,13 +374,11 @@ func (c *Checker) partitioningOf(m *action.Metadata) (p partitioning, err error)
 
 // checkNames checks which partition values a file has, and which of them are NULL.
 func (p *partitioning) checkNames(add *action.Add) error {
+	if column := p.firstMissing(add); column != nil {
+		return p.missing(add, column)
+	}
 	for _, column := range p.columns {
-		name := column.Physical[0]
-		value, ok := add.PartitionValues[name]
-		switch {
-		case !ok:
-			return p.missing(add, column)
-		case !column.Nullable && (value == nil || *value == ""):
+		if value := add.PartitionValues[column.Physical[0]]; !column.Nullable && (value == nil || *value == "") {
 			return partitionError(add, column,
 				"the value is NULL, which an empty string stands for as well, and the column is NOT NULL: write the "+
 					"rows with a value")
@@ -395,6 +393,16 @@ func (p *partitioning) checkNames(add *action.Add) error {
 				Reason: fmt.Sprintf(
 					"add: partitionValues has %s, and the table's partition columns are %s: leave it out",
 					schema.QuoteName(name), p.names())}
+		}
+	}
+	return nil
+}
+
+// firstMissing returns a partition column for which a file has no key, or nil.
+func (p *partitioning) firstMissing(add *action.Add) *schema.Column {
+	for _, column := range p.columns {
+		if _, ok := add.PartitionValues[column.Physical[0]]; !ok {
+			return column
 		}
 	}
 	return nil

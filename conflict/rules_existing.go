@@ -3,10 +3,12 @@ package conflict
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 )
 
 // These rules are about files that the table has already, and that a transaction adds again. Where the transaction
@@ -79,6 +81,50 @@ func (t *candidate) checkReplacement(removed *action.Remove, add *action.Add) er
 	}
 	return nil
 }
+
+// keepNullPartitions completes the adds of existing files whose old adds lack a partition value, which means NULL.
+// Only the log can tell that from a caller who has left out a value, so other adds stay as they are, and are rejected.
+func (c *Checker) keepNullPartitions(ctx context.Context, t *candidate, w writer) error {
+	p, err := c.partitioningOf(t.metadata)
+	if err != nil || len(p.columns) == 0 || t.txn.ReadVersion < 0 {
+		return nil // checkPartitionValues decides
+	}
+	var unknown map[dataFile]bool
+	var rejection error
+	for file, add := range t.read.adds.all {
+		exists := t.addsExisting(add) || t.updatesOnly(add) || t.backfill
+		if lacking := p.firstMissing(add); exists && lacking != nil {
+			put(&unknown, file, true)
+			rejection = p.missing(add, lacking)
+		}
+	}
+	if unknown == nil {
+		return nil
+	}
+	live, err := w.addsAt(ctx, t.txn, unknown, rejection)
+	if err != nil {
+		return err
+	}
+	t.rewriteAdds(func(add *action.Add) *action.Add {
+		old := live[dataFileOf(add.Path)]
+		if old == nil {
+			return add
+		}
+		complete := *add
+		complete.PartitionValues = datacolumn.WithNulls(p.layout.Table, add.PartitionValues)
+		before := datacolumn.WithNulls(p.layout.Table, old.PartitionValues)
+		if !maps.EqualFunc(complete.PartitionValues, before, sameText) {
+			return add
+		}
+		return &complete
+	})
+	complete := *t.txn // an offer contains the transaction, and not the candidate
+	complete.Actions = t.actions
+	t.txn = &complete
+	return nil
+}
+
+func sameText(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 
 // admitRowIDs makes sure that rows keep their ids, and that new rows get ids that no other row has.
 func (t *candidate) admitRowIDs(ctx context.Context, w writer) error {

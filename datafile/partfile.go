@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 )
 
@@ -66,7 +67,8 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 		return nil, err
 	}
 	if w.into != nil {
-		values, dir = w.into.PartitionValues, folderOf(w.into)
+		values = datacolumn.WithNulls(w.t.schema, w.into.PartitionValues)
+		dir = folderOf(w.into)
 	}
 	f := &partFile{
 		w: w, number: w.files, key: g.key, values: values, stats: w.t.newStatistics(), bounds: map[*node]bounds{},
@@ -184,7 +186,7 @@ func (f *partFile) discard() {
 
 func (t *Table) add(name string, size int64, modified time.Time, values map[string]*string, s *statistics) *action.Add {
 	return &action.Add{
-		Path: escapePath(name), PartitionValues: values, Size: size, ModificationTime: modified.UnixMilli(),
+		Path: filename.Escape(name), PartitionValues: values, Size: size, ModificationTime: modified.UnixMilli(),
 		DataChange: true, Stats: s.json(),
 	}
 }

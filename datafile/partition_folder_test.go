@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -45,8 +46,8 @@ func TestOtherEnginesKeepThePathOfEveryPartition(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir := asciiFolder(name+"/", []string{text})
-		if !keptPath.MatchString(escapePath(dir)) {
-			t.Errorf("%q has the path %s", text, escapePath(dir))
+		if !keptPath.MatchString(filename.Escape(dir)) {
+			t.Errorf("%q has the path %s", text, filename.Escape(dir))
 		}
 		if again := asciiFolder(dir, []string{text}); again != dir {
 			t.Errorf("a compaction moves the rows of %s to %s", dir, again)
@@ -66,7 +67,7 @@ func TestOtherEnginesKeepThePathOfMovedRows(t *testing.T) {
 	for c := rune(1); c <= unicode.MaxASCII; c++ {
 		name.WriteRune(c)
 	}
-	like := &action.Add{Path: escapePath("p:" + strings.ReplaceAll(name.String(), `\`, "") + "/file")}
+	like := &action.Add{Path: filename.Escape("p:" + strings.ReplaceAll(name.String(), `\`, "") + "/file")}
 	w := table.NewMover(t.Context(), store, Options{}, like)
 	if err := w.Write(batchOf(t, table.ArrowSchema(), `[{"id": 1}]`)); err != nil {
 		t.Fatal(err)

@@ -9,14 +9,15 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // Readers find the file of every add action, whatever the name of the file.
 func TestPathsLeadToTheirFiles(t *testing.T) {
 	check := func(t interface{ Errorf(string, ...any) }, name string) {
-		if got, err := action.FileName(escapePath(name)); err != nil || got != name {
-			t.Errorf("%q has the path %q, which leads to %q, %v", name, escapePath(name), got, err)
+		if got, err := action.FileName(filename.Escape(name)); err != nil || got != name {
+			t.Errorf("%q has the path %q, which leads to %q, %v", name, filename.Escape(name), got, err)
 		}
 	}
 	check(t, "events:2026.parquet")

@@ -236,7 +236,6 @@ func TestWhatCanNotBeReadIsAnError(t *testing.T) {
 		{"s:struct<x:string>,t:string", "t", "column s.x: the file holds int32, the table string"},
 		{"a:bigint,t:timestamp", "t", "column t: the time zone of the partition value 2026-01-01 00:00:00 is unknown"},
 		{"a:bigint,t:int", "t", "column t: "},
-		{"a:bigint,u:int", "u", "column u: the add action has no partition value"},
 		{"b:int not null,t:string", "t", "column b: the file lacks the column, which is NOT NULL"},
 	} {
 		table := tableOf(t, tt.columns, []string{tt.partition}, nil)

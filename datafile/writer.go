@@ -108,7 +108,7 @@ func (t *Table) NewWriter(ctx context.Context, store logstore.Store, o Options) 
 
 // NewMover is like NewWriter, but writes rows that the table has already: those of data files that were read with
 // [ReadOptions].Stored, and that are in the same partition as the given one. It takes over the partition values as they
-// are in the log, and doesn't check the table's constraints again.
+// are in the log, with NULL for a missing one. It doesn't check the table's constraints again.
 func (t *Table) NewMover(ctx context.Context, store logstore.Store, o Options, like *action.Add) *Writer {
 	moved := *t
 	moved.partitions = nil

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
@@ -284,8 +285,8 @@ func TestFoldersAreThoseOfSpark(t *testing.T) {
 				}
 				got = path.Join(got, name)
 			}
-			if want := path.Dir(f.add.Path); path.Join(".", escapePath(got)) != want {
-				t.Errorf("%s: got %s, want %s", filepath.Base(dir), escapePath(got), want)
+			if want := path.Dir(f.add.Path); path.Join(".", filename.Escape(got)) != want {
+				t.Errorf("%s: got %s, want %s", filepath.Base(dir), filename.Escape(got), want)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package datacolumn
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -18,6 +19,9 @@ import (
 // action. If the value is a timestamp whose time zone is unknown, value is its lower bound, and upper its upper bound;
 // otherwise upper is nil. The caller releases both arrays.
 //
+// A missing value is NULL, as in Spark and delta-rs. As in Spark, only the column's exact physical name is its key.
+// An add without any map of values is an error, as in both.
+//
 // Readers disagree about three kinds of text, so colstats allows for all meanings when it skips files. A row needs one
 // value, and gets one of them:
 //   - An empty string or binary value is NULL, as the protocol says, and as in the files that this library writes. In a
@@ -28,7 +32,10 @@ import (
 func PartitionValue(
 	table *schema.Table, c *schema.Column, values map[string]*string, zone *time.Location, mem memory.Allocator,
 ) (value, upper arrow.Array, err error) {
-	value, upper, err = UndisputedPartitionValue(table, c, values, zone, mem)
+	if values == nil {
+		return nil, nil, errMissing
+	}
+	value, upper, err = parseUndisputed(table, c, values[c.Physical[0]], zone, mem)
 	if !errors.Is(err, errDisputed) {
 		return value, upper, err
 	}
@@ -50,17 +57,27 @@ func PartitionValue(
 	return b.NewArray(), nil, nil
 }
 
-var errDisputed = errors.New("readers disagree about its meaning")
+var (
+	errMissing  = errors.New("the add action has no partition value")
+	errDisputed = errors.New("readers disagree about its meaning")
+)
 
-// UndisputedPartitionValue is like [PartitionValue], but fails if readers disagree about the value. It uses colstats,
-// like all code that parses partition values.
+// UndisputedPartitionValue is like [PartitionValue], but fails if readers disagree about the value. It also fails
+// for a missing value, because the values may be those of a remove, which needn't have any.
 func UndisputedPartitionValue(
 	table *schema.Table, c *schema.Column, values map[string]*string, zone *time.Location, mem memory.Allocator,
 ) (value, upper arrow.Array, err error) {
 	text, ok := values[c.Physical[0]]
 	if !ok {
-		return nil, nil, errors.New("the add action has no partition value")
+		return nil, nil, errMissing
 	}
+	return parseUndisputed(table, c, text, zone, mem)
+}
+
+// parseUndisputed uses colstats, like all code that parses partition values.
+func parseUndisputed(
+	table *schema.Table, c *schema.Column, text *string, zone *time.Location, mem memory.Allocator,
+) (value, upper arrow.Array, err error) {
 	if c.Type.Kind == schema.Interval {
 		value, err = intervalArray(c.Type, text, mem)
 		return value, nil, err
@@ -116,4 +133,24 @@ func ExactPartitionValue(
 		return nil, ColumnError(c.String(), err)
 	}
 	return value, nil
+}
+
+// WithNulls returns the partition values of an add in the log, with a NULL for each missing one. Every add that this
+// library writes has all keys. WithNulls doesn't change values, but may return it. Without a map, nothing is known.
+func WithNulls(table *schema.Table, values map[string]*string) map[string]*string {
+	if values == nil {
+		return nil
+	}
+	for _, name := range table.PartitionColumns {
+		c, err := table.Lookup(name)
+		if err != nil { // no reader gets as far as partition values
+			continue
+		}
+		if _, ok := values[c.Physical[0]]; !ok {
+			more := map[string]*string{c.Physical[0]: nil}
+			maps.Copy(more, values)
+			values = more
+		}
+	}
+	return values
 }

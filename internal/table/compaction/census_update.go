@@ -9,7 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
-	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // updateCensus brings the census up to the version of the listing.
@@ -100,7 +99,7 @@ func (u *update) NeedsRecords(add *action.Add) bool {
 		return false
 	}
 	f := u.fileOf(add)
-	return !u.hasEnoughUnsorted(u.census.partitions[live.PartitionKey(add.PartitionValues)], &f)
+	return !u.hasEnoughUnsorted(u.census.partitions[u.partitionKey(add)], &f)
 }
 
 func (u *update) Add(add *action.Add, ref fileindex.Ref) {
@@ -113,7 +112,7 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
 		return
 	}
-	key := live.PartitionKey(add.PartitionValues)
+	key := u.partitionKey(add)
 	if !u.belongs(key, &f) {
 		return
 	}

@@ -9,7 +9,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
 // A file is a data file as a plan sees it. It takes about a tenth of the memory of its add.
@@ -119,6 +121,11 @@ func sortByAge(files []*file) {
 		}
 		return cmp.Compare(a.modified, b.modified)
 	})
+}
+
+// partitionKey returns the same key for a file that lacks a partition value as for one that has NULL.
+func (c *compactor) partitionKey(add *action.Add) string {
+	return live.PartitionKey(datacolumn.WithNulls(c.schema, add.PartitionValues))
 }
 
 // partitionValues undoes [live.PartitionKey]. A map takes ten times the memory of its key, so partitions keep none.

@@ -42,7 +42,7 @@ func newGroup(files ...*file) *group {
 
 func (g *group) setSources(sources []*action.Add) {
 	g.sources = sources
-	g.Group = Group{Partition: sources[0].PartitionValues, Files: len(sources)}
+	g.Group = Group{Partition: partitionValues(g.partition), Files: len(sources)}
 	for _, f := range sources {
 		g.Bytes += f.Size
 		g.DeletedRows += deletedRows(f)

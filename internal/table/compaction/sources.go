@@ -38,7 +38,7 @@ func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bo
 	}
 	sources := make([][]*action.Add, len(groups))
 	for i, g := range groups {
-		sources[i] = sourcesOf(g, byPath)
+		sources[i] = c.sourcesOf(g, byPath)
 		if len(sources[i]) < g.Files && isFirst && !c.recounted {
 			return nil, errMiscounted
 		}
@@ -75,12 +75,12 @@ func (c *compactor) countAgain(ctx context.Context, o Options, planned []*group)
 
 // sourcesOf takes the adds of a group's files out of a map by the hashes of their paths. A table can have a path twice,
 // with different deletion vectors. Each add is taken once.
-func sourcesOf(g *group, byPath map[uint64][]*action.Add) (sources []*action.Add) {
+func (c *compactor) sourcesOf(g *group, byPath map[uint64][]*action.Add) (sources []*action.Add) {
 	for _, f := range g.files {
 		adds := byPath[f.Path]
 		i := slices.IndexFunc(adds, func(add *action.Add) bool { return fileindex.FileHash(add) == f.File })
 		i = max(i, 0)
-		if len(adds) > 0 && live.PartitionKey(adds[i].PartitionValues) == g.partition {
+		if len(adds) > 0 && c.partitionKey(adds[i]) == g.partition {
 			sources = append(sources, adds[i])
 			byPath[f.Path] = slices.Delete(adds, i, i+1)
 		}
