@@ -7,7 +7,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // An add in two groups, or in one of another partition, would give wrong rows.
@@ -26,7 +25,7 @@ func TestEachAddIsOneSourceInItsOwnPartition(t *testing.T) {
 		fileindex.PathHash(plain.Path): {marked},
 		fileindex.PathHash(moved.Path): {&elsewhere},
 	}
-	if got := (&compactor{schema: &schema.Table{}}).sourcesOf(groups[0], byPath); !slices.Equal(got, []*action.Add{marked}) {
+	if got := c.sourcesOf(groups[0], byPath); !slices.Equal(got, []*action.Add{marked}) {
 		t.Errorf("got %s", &group{sources: got})
 	}
 }
