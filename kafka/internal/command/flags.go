@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +51,9 @@ func (s *settings) flags() *pflag.FlagSet {
 
 	f.StringVar(&s.Group, "group", "", "the consumer group (default: from the topic and the table)")
 	f.StringVar(&s.AppID, "app-id", "kafka_delta_ingest", "names the offsets in the table")
-	f.StringSliceVar(&s.AcceptLoss, "accept-loss", nil, acceptLossHelp())
+	f.StringSliceVar(&s.AcceptLoss, "accept-loss", nil,
+		"go on where rows would be wrong in the way that `NAME` says. Repeat the flag for more names: "+
+			strings.Join(kafka.Losses(), ", "))
 	f.BoolVar(&s.SkipLost, "skip-lost", false,
 		"go on if retention has deleted messages that the table lacks; short for --accept-loss lost-messages")
 	f.DurationVar(&s.Interval, "interval", kafka.DefaultInterval, "the time between commits")
@@ -89,16 +90,6 @@ func (s *settings) flags() *pflag.FlagSet {
 	f.DurationVar(&s.demoTime, "demo-time", 10*time.Second, "how long the demo runs")
 	f.BoolVar(&s.version, "version", false, "print the version")
 	return f
-}
-
-func acceptLossHelp() string {
-	const namesPerLine = 5
-	var lines []string
-	for names := range slices.Chunk(kafka.Losses(), namesPerLine) {
-		lines = append(lines, strings.Join(names, ", "))
-	}
-	return "don't stop where rows would be wrong in this way. Repeat the flag for each `NAME`:\n" +
-		strings.Join(lines, ",\n")
 }
 
 // parse sets each flag from the arguments, or else from the environment, or else from the file. Its errors don't quote
