@@ -38,7 +38,12 @@ const csvAdvice = ", or add --format csv if it is CSV"
 // detect returns the format of input that begins with head. text is the same in UTF-8, without leading white space.
 // Any text would pass for CSV of one column, so detect refuses what failed downloads and wrong commands leave.
 func detect(head, text []byte, name string) (Format, error) {
-	switch mediaType, _, _ := strings.Cut(http.DetectContentType(text), ";"); {
+	text = bytes.TrimLeft(text, "\ufeff") // a program has added a second byte order mark
+	mediaType, _, _ := strings.Cut(http.DetectContentType(text), ";")
+	// The library knows only some first tags, and XML only by its declaration.
+	isMarkup := mediaType == "text/xml" || mediaType == "text/html" ||
+		begins(text, "<") && bytes.Contains(text, []byte("</"))
+	switch {
 	case begins(head, parquetMagic) && bytes.ContainsAny(head, "\x00\x15"): // Thrift follows, and no name of a column
 		return Parquet, nil
 	case begins(head, arrowFileMagic), begins(head, arrowStreamMagic):
@@ -47,10 +52,12 @@ func detect(head, text []byte, name string) (Format, error) {
 		return JSONL, nil
 	case mediaType == "application/zip":
 		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
-	case mediaType == "text/xml", mediaType == "text/html" && !namesInAngles.Match(text):
+	case isMarkup && !namesInAngles.Match(text):
 		return "", errors.New("it is HTML or XML, perhaps the error page of a download: get the file again" + csvAdvice)
 	case begins(text, lfsPointerMagic):
 		return "", errors.New("it is only a pointer of Git LFS: get the file with git lfs pull")
+	case begins(text, "```"):
+		return "", errors.New("line 1 is a Markdown code fence: remove the lines with ```")
 	case ByExtension(name).Binary() && !bytes.ContainsAny(text, delimiters):
 		return "", fmt.Errorf("it begins with %.40q, and not like the format %s: get the file again"+csvAdvice,
 			text, ByExtension(name))
