@@ -66,6 +66,9 @@ func NewClient(server string, o ClientOptions) (*Client, error) {
 	if err := urlsecret.Check(server); err != nil {
 		return nil, fmt.Errorf("catalog: the server's URL: %w", err)
 	}
+	if strings.Contains(server, "@") { // also a token in place of the user, and a password that begins like a port
+		return nil, fmt.Errorf("catalog: the server's URL: %w", urlsecret.Err)
+	}
 	u, err := url.Parse(server)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: the server's URL: %w", err)

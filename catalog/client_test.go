@@ -105,6 +105,11 @@ func TestServerURLs(t *testing.T) {
 			t.Errorf("%q is accepted", server)
 		}
 	}
+	for _, server := range []string{"https://SECRET@127.0.0.1", "https://user:12/SECRET@127.0.0.1"} {
+		if _, err := NewClient(server, ClientOptions{}); err == nil || strings.Contains(err.Error(), "SECRET") {
+			t.Errorf("%s: got %v", server, err)
+		}
+	}
 }
 
 // A token expires at any time. The client asks for another one, once.

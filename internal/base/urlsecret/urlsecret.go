@@ -30,8 +30,14 @@ var patterns = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)(:/.*?\?(?:\S*?[&;])??[\w.-]*(?:` + secretNames + `)=)[^\s"']+()`),
 }
 
+// anyPassword also matches a password with spaces or quotes. In a longer text, these would be the end of the URL.
+var anyPassword = regexp.MustCompile(`://[^/:?]*:[^/?]*@`)
+
 // Check returns [Err] if a URL has a secret.
 func Check(url string) error {
+	if anyPassword.MatchString(url) {
+		return Err
+	}
 	for _, p := range patterns {
 		if p.MatchString(url) {
 			return Err

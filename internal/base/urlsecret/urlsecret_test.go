@@ -13,7 +13,8 @@ var withSecrets = []string{
 	"s3://lake/t?endpoint=http://user:SECRET@host", "s3://lake/t?endpoint=http%3A%2F%2Fuser%3ASECRET%40host",
 	"hdfs://service/t?namenodes=user:SECRET@node:9870",
 	"azblob://lake/t?sig=SECRET", "abfss://lake@account.dfs.core.windows.net/t?sv=1&SIG=SECRET&se=2",
-	"azblob://lake/t?sv=1&amp;sig=SECRET", "azblob://lake/my table?sig=SECRET", "azblob://lake/t?sas_token=sv=1&x=SECRET",
+	"azblob://lake/t?sv=1&amp;sig=SECRET", "azblob://lake/my table?sig=SECRET",
+	"azblob://lake/t?sas_token=sv=1&x=SECRET",
 	"https://lake.s3.amazonaws.com/a?X-Amz-Security-Token=SECRET&X-Amz-Signature=SECRET",
 	"gs://lake/t?X-Goog-Signature=SECRET", "s3://lake/t?region=a&aws_secret_access_key=SECRET",
 	"webhdfs://node/t?delegation=SECRET",
@@ -27,6 +28,14 @@ func TestSecretsAreRefusedAndHidden(t *testing.T) {
 		if hidden := Hide("open " + url + " failed"); strings.Contains(hidden, "SECRET") ||
 			!strings.HasSuffix(hidden, " failed") {
 			t.Errorf("%s becomes %s", url, hidden)
+		}
+	}
+}
+
+func TestPasswordsWithAnyCharacterAreRefused(t *testing.T) {
+	for _, url := range []string{"hdfs://user:two words@node/t", `hdfs://user:"a@node/t`, "hdfs://user:1,a@node/t"} {
+		if err := Check(url); !errors.Is(err, Err) {
+			t.Errorf("%s passes", url)
 		}
 	}
 }

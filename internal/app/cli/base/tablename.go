@@ -18,8 +18,8 @@ import (
 // InCatalog reports whether a TABLE argument is a name in a catalog.
 func InCatalog(table string) bool { return strings.HasPrefix(table, catalog.Scheme) }
 
-// checkURLs refuses arguments with secrets, because answers and errors repeat them. Those of the program that pause runs
-// are not ours.
+// checkURLs refuses arguments with secrets, because answers and errors repeat them. Those of the program that pause
+// runs are not ours.
 func checkURLs(cmd *cobra.Command) error {
 	args := cmd.Flags().Args()
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 && cmd.Name() == "pause" {
