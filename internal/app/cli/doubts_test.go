@@ -59,7 +59,8 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 	s.run("read t --json", exitDone, `{"n":1,"v":"a","Order ID":"x"}`)
 
 	for text, advice := range map[string]string{
-		"a,n=3": "repeat --set", "n": "not the value of that column", "'x'": "without quotes",
+		"a,n=3": "repeat --set", "a;n=3": "repeat --set", "a and n = 3": "repeat --set",
+		"n": "not the value of that column", "'x'": "without quotes",
 		"upper(v)": "looks like SQL", "null": "--set-null",
 	} {
 		set := update + `"v=` + text + `"`
@@ -69,6 +70,34 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 	}
 	s.quietly("update t --where true --dry-run --set v=cn=a,dc=b")
 	s.quietly(`update t --where true --dry-run --set "v=it's null"`)
+}
+
+func TestQuotedNamesInsideExpressions(t *testing.T) {
+	const row = `{"n":1,"v":"7","to":{"zip code":"x"},"tags":["a"]}`
+	s := newSandbox(t, map[string]string{"a.json": row})
+	s.run("append t a.json --create", exitDone)
+	for where, advice := range map[string]string{
+		"CASE WHEN 'v' <> '7' THEN true ELSE n = 2 END": "write v",
+		"('v' <> '7' AND n > 0) IS TRUE":                "write v",
+		"coalesce('v' NOT IN ('7'), n = 2)":             "write v",
+		"'to.zip code' <> 'x'":                          "`zip code`",
+	} {
+		s.run(`delete t --yes --where "`+where+`"`, exitUsage, advice)
+	}
+	for _, where := range []string{
+		"exists(tags, x -> x = 'v')", "array_contains(tags, 'v')", "if(n = 1, 'v', 'n') = 'n'", "v = lower('N')",
+	} {
+		s.quietly(`delete t --yes --where "` + where + `"`)
+	}
+	s.run(`update t --where true --yes --set "v=to.zip code"`, exitUsage, "not the value of that column")
+	s.quietly("update t --where true --dry-run --set v=")
+	s.quietly("update t --where true --dry-run --set v=https://example.com/?a=1&n=2")
+
+	const alter = "alter t --change-type 'v int' --rewrite --using "
+	s.run(alter+`"try_cast('v' AS int)"`, exitUsage, "write v")
+	s.run("read t --json", exitDone, row)
+	s.run(alter+`"try_cast(trim(BOTH 'n' FROM v) AS int)"`, exitDone)
+	s.run("read t --json", exitDone, `"v":7`)
 }
 
 func TestDoubtfulCSVCreatesNoTable(t *testing.T) {
@@ -119,6 +148,14 @@ func TestFailedQueriesLeaveAllAnswers(t *testing.T) {
 		!strings.Contains(answers[3], ".parquet") {
 		t.Errorf("the answers are %s, %v", out, err)
 	}
+}
+
+func TestQueriesKeepTheirIDs(t *testing.T) {
+	const list = `[{"id":9007199254740993,"predicate":"idd = 1"}]`
+	s := newSandbox(t, map[string]string{"a.csv": "id\n1\n", "q.json": list, "two.json": list + "\n" + list})
+	s.quietly("append t a.csv --create")
+	s.run("files t --queries q.json", exitError, `{"id":9007199254740993,`, "query 9007199254740993: ")
+	s.run("files t --queries two.json", exitError, "not a list of queries")
 }
 
 func TestMessagesHideSecretsOfURLs(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/base/govalue"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -119,9 +120,29 @@ var alterations = []alteration{
 		}},
 }
 
+// checkUsing refuses an expression such as trim('Order ID'), which would replace all values of a column by one.
+func (t *altered) checkUsing() error {
+	e, err := predicate.Parse(t.using, predicate.ParseOptions{})
+	if err != nil { // there is no expression, or the change reports the error
+		return nil
+	}
+	table, err := t.Columns()
+	if err != nil {
+		return err
+	}
+	if l := base.QuotedName(e, table); l != nil {
+		return base.Usagef("%s in --using is a text, so all rows would get the same value: for the column, write %s",
+			l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
+	}
+	return nil
+}
+
 func changeType(ctx context.Context, t *altered, values []string) (live.Committed, error) {
 	column, to, err := base.ColumnAndType("--change-type", values[0])
 	if err != nil {
+		return live.Committed{}, err
+	}
+	if err := t.checkUsing(); err != nil {
 		return live.Committed{}, err
 	}
 	defer t.steps.End()

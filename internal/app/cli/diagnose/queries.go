@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"strings"
 
@@ -19,12 +20,13 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// A Query is a line of a --queries file. An answer is the corresponding line of the output.
+// A Query is a line of a --queries file.
 type Query struct {
 	ID        any    `json:"id"`
 	Predicate string `json:"predicate"`
 }
 
+// AnswerJSON is the line of the output for a [Query].
 type AnswerJSON struct {
 	ID         any               `json:"id"`
 	Candidates []string          `json:"candidates"` // null when there is an error, and with --count
@@ -81,8 +83,8 @@ func readQueries(ctx context.Context, name string) iter.Seq2[Query, error] {
 			return false
 		}
 		if inArray(text) {
-			var list []json.RawMessage
-			if err := json.NewDecoder(text).Decode(&list); err != nil {
+			list, err := readList(text)
+			if err != nil {
 				yield(Query{}, fmt.Errorf("%s: not a list of queries: %w", name, txnfile.Explain(err)))
 				return
 			}
@@ -119,8 +121,26 @@ func inArray(text *bufio.Reader) bool {
 	}
 }
 
+// readList reads a JSON array. It refuses text after the array, whose queries would get no answer.
+func readList(text io.Reader) (list []json.RawMessage, err error) {
+	d := json.NewDecoder(text)
+	if err := d.Decode(&list); err != nil {
+		return nil, err
+	}
+	if err := d.Decode(new(any)); err != io.EOF {
+		return nil, errors.New("text follows the array: put all queries in one array, or one on each line")
+	}
+	return list, nil
+}
+
 func parseQuery(line []byte) (q Query, err error) {
-	if err := json.Unmarshal(line, &q); err != nil {
+	err = json.Unmarshal(line, &q)
+	if _, isNumber := q.ID.(float64); isNumber { // a float rounds an id of 64 bits
+		var exact struct{ ID json.Number }
+		err = cmp.Or(err, json.Unmarshal(line, &exact))
+		q.ID = exact.ID
+	}
+	if err != nil {
 		return q, txnfile.Explain(err)
 	}
 	other := map[string]string{

@@ -15,7 +15,11 @@ import (
 
 // This file finds values of --set and --where that probably don't mean what the user thinks.
 
-var likeSQL = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
+var (
+	likeSQL = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
+	// separator matches what people put between assignments. Spaces and & are left out: logs and URLs have them.
+	separator = regexp.MustCompile(`(?i)[,;]|\sAND\s`)
+)
 
 // errSetsZeros ends the error for a value of --set such as 007, in a column of numbers.
 var errSetsZeros = errors.New("codes need a string column; if it is a number, write it without them")
@@ -62,39 +66,42 @@ func valueAdvice(text string, table *schema.Table) string {
 
 // setsAnother reports whether a value goes on with a second assignment, as in --set name=Ann,age=7.
 func setsAnother(text string, table *schema.Table) bool {
-	return slices.ContainsFunc(strings.Split(text, ",")[1:], func(pair string) bool {
+	return slices.ContainsFunc(separator.Split(text, -1)[1:], func(pair string) bool {
 		name, _, found := strings.Cut(pair, "=")
 		return found && isColumn(name, table)
 	})
 }
 
-func isColumn(text string, table *schema.Table) bool {
-	name := base.PlainName(strings.TrimSpace(text))
-	return slices.ContainsFunc(table.Fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) })
-}
+func isColumn(text string, table *schema.Table) bool { return base.ColumnNamed(text, table) != nil }
 
 // checkQuotedNames refuses conditions such as 'Order ID' <> '1'. They use no column, so they match all rows or none.
-func checkQuotedNames(e predicate.Expr, table *schema.Table) error {
-	switch e.(type) {
-	case *predicate.And, *predicate.Or, *predicate.Not:
-	default:
-		if usesColumn(e) {
-			return nil
-		}
-	}
-	if l, ok := e.(*predicate.Literal); ok && isColumn(l.Value.S, table) {
+func checkQuotedNames(condition predicate.Expr, table *schema.Table) error {
+	if l := base.QuotedName(condition, table); l != nil {
 		return base.Usagef("%s in --where is a text, so its condition would match all rows or none: for the column, "+
-			"write %s; otherwise write true or false for that condition", l.Value.SQL(), schema.QuoteName(l.Value.S))
+			"write %s; otherwise write true or false for that condition",
+			l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
 	}
-	for _, child := range e.Children() {
-		if err := checkQuotedNames(child, table); err != nil {
+	for _, inner := range conditionsIn(condition) {
+		if err := checkQuotedNames(inner, table); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func usesColumn(e predicate.Expr) bool {
-	_, ok := e.(*predicate.Column)
-	return ok || slices.ContainsFunc(e.Children(), usesColumn)
+// conditionsIn returns the outermost conditions inside an expression, such as those of CASE. Before an expression is
+// bound, calls have no type, so they count only as the operands of AND, OR and NOT.
+func conditionsIn(e predicate.Expr) (found []predicate.Expr) {
+	switch e.(type) {
+	case *predicate.And, *predicate.Or, *predicate.Not:
+		return e.Children()
+	}
+	for _, child := range e.Children() {
+		if child.Type().Kind == schema.Boolean {
+			found = append(found, child)
+		} else {
+			found = append(found, conditionsIn(child)...)
+		}
+	}
+	return found
 }
