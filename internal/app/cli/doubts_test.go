@@ -55,6 +55,9 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 		s.run(command+` --yes --where "'Order ID' <> 'x'"`, exitUsage, "write `Order ID`")
 		s.run(command+` --yes --where "n = 1 AND lower('Order ID') <> 'x'"`, exitUsage, "write `Order ID`")
 	}
+	s.run(`delete t --yes --where "'OrderID' <> 'x'"`, exitUsage, "uses no column", "--where true")
+	s.quietly(`delete t --dry-run --where "1 = 1"`)
+	s.quietly(`delete t --dry-run --where "'x' = '' OR v = 'x'"`)
 	s.quietly(`delete t --dry-run --where "v IN ('Order ID', 'n')"`)
 	s.run("read t --json", exitDone, `{"n":1,"v":"a","Order ID":"x"}`)
 
@@ -125,11 +128,17 @@ func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
 	s.run("append t --create"+both, exitError, "column site", "--ignore-extra")
 	s.run("append t --create in --format csv", exitDone, "site string")
 	s.run("append t in/site=oslo/a.csv", exitError, "column site", "--ignore-extra")
+	s.run("upsert t in/site=oslo/a.csv --key id --partial", exitError, "column site", "--ignore-extra")
+	s.write("json/site=oslo/a.json", []byte(`{"id":3}`))
+	s.run("append t json/site=oslo/a.json", exitError, "column site", "--ignore-extra")
 	s.has("id,site 1,oslo 2,rome")
+	s.write("json/site=oslo/a.json", []byte(`{"id":3,"site":"oslo"}`))
+	s.quietly("append t json/site=oslo/a.json")
 	s.run("append t in/site=oslo/a.csv --ignore-extra", exitDone, "1 row")
 
 	s.run("append left --create --ignore-extra"+both, exitDone, "2 rows")
 	s.run("append left"+both, exitDone, "2 rows")
+	s.run("append left --add-columns"+both, exitError, "column site")
 	s.run("append one --create in/site=oslo/a.csv", exitDone, "1 row")
 }
 

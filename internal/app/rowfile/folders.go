@@ -1,6 +1,7 @@
 package rowfile
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -176,7 +177,7 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 			if has(v.Column) {
 				continue
 			}
-			if _, isColumn := known.find(v.Column); isColumn && !in.o.IgnoreExtra {
+			if _, isColumn := known.find(v.Column); isColumn && in.mustLoad(v) {
 				return v.unloaded()
 			}
 			in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
@@ -195,17 +196,25 @@ func (v FolderValue) unloaded() error {
 		"contains them as FILE; to leave it out, add --ignore-extra", schema.QuoteName(v.Column))
 }
 
-// CheckFolders refuses the columns of a new table if they lose what only the directories above the sources tell apart.
-func (r *Reader) CheckFolders(columns *arrow.Schema) error {
-	loaded := namesOf(columns)
+// mustLoad reports whether it would be a loss to leave out a value from above the input.
+func (in *input) mustLoad(v FolderValue) bool { return v.Text != "" && !in.o.IgnoreExtra }
+
+// CheckFolders refuses the columns that [Reader.Columns] has found if they lack one that only the directories above the
+// sources name. The rows need it if it is among wanted, or if new columns are welcome and its values differ.
+func (r *Reader) CheckFolders(found, wanted *arrow.Schema, addsColumns bool) error {
+	loaded := namesOf(found)
+	needed := namesOf(wanted)
 	seen := map[string]string{} // the text of each column
 	for _, in := range r.inputs {
 		for _, v := range in.Unused {
 			_, isLoaded := loaded.find(v.Column)
-			if other, ok := seen[v.Column]; ok && other != v.Text && !isLoaded && !r.o.IgnoreExtra {
+			_, isNeeded := needed.find(v.Column)
+			other, isSeen := seen[v.Column]
+			differs := isSeen && other != v.Text
+			if !isLoaded && in.mustLoad(v) && (isNeeded || addsColumns && differs) {
 				return fmt.Errorf("%s: %w", in.Name, v.unloaded())
 			}
-			seen[v.Column] = v.Text
+			seen[v.Column] = cmp.Or(other, v.Text)
 		}
 	}
 	return nil

@@ -12,13 +12,17 @@ import (
 // fillingFromFolders returns a function that puts the values of the input's folders in place of NULL, and passes the
 // batch to emit. A batch of JSON has a column even if no line has it, so withFolders would take it for the file's own.
 func (in *input) fillingFromFolders(emit func(arrow.RecordBatch) error) func(arrow.RecordBatch) error {
-	if len(in.Folders) == 0 {
+	if len(in.Folders)+len(in.Unused) == 0 {
 		return emit
 	}
 	return func(batch arrow.RecordBatch) error {
 		columns := slices.Clone(batch.Columns())
 		for i, f := range batch.Schema().Fields() {
-			v, ok := in.folderOf(f.Name)
+			v, ok := innermost(in.Folders, f.Name)
+			above, _ := innermost(in.Unused, f.Name)
+			if !ok && in.mustLoad(above) && columns[i].NullN() == columns[i].Len() {
+				return above.unloaded()
+			}
 			if !ok || columns[i].NullN() == 0 {
 				continue
 			}
@@ -35,9 +39,9 @@ func (in *input) fillingFromFolders(emit func(arrow.RecordBatch) error) func(arr
 	}
 }
 
-// folderOf returns the value of the innermost folder that has a column.
-func (in *input) folderOf(column string) (FolderValue, bool) {
-	for _, v := range slices.Backward(in.Folders) {
+// innermost returns the value of the innermost folder that has a column.
+func innermost(folders []FolderValue, column string) (FolderValue, bool) {
+	for _, v := range slices.Backward(folders) {
 		if key(v.Column) == key(column) {
 			return v, true
 		}

@@ -14,7 +14,7 @@ var Err = errors.New("a URL can't have a password or a signature, because messag
 	"set credentials in the environment")
 
 // secretNames end the names of parameters with secrets: those of signed URLs, and the options of other programs.
-const secretNames = `sig|signature|token|secret|password|key|delegation`
+const secretNames = `sig|signature|token|secret|password|pwd|key|delegation`
 
 // In each pattern, the two groups are the text before and after the secret.
 var patterns = []*regexp.Regexp{

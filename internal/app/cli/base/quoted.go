@@ -22,14 +22,24 @@ func ColumnNamed(text string, table *schema.Table) *schema.Column {
 // QuotedName returns a text in an expression that was probably meant as a column, or nil. Such a text is the name of a
 // column, and the expression uses no column, so it has the same value in all rows.
 func QuotedName(e predicate.Expr, table *schema.Table) *predicate.Literal {
+	return findText(e, func(text string) bool { return ColumnNamed(text, table) != nil })
+}
+
+// OnlyText returns a text of an expression that uses no column, or nil. A whole condition of this kind may have a
+// misspelled name in the wrong quotes.
+func OnlyText(e predicate.Expr) *predicate.Literal {
+	return findText(e, func(string) bool { return true })
+}
+
+func findText(e predicate.Expr, chosen func(string) bool) *predicate.Literal {
 	if usesColumn(e) {
 		return nil
 	}
-	if l, ok := e.(*predicate.Literal); ok && ColumnNamed(l.Value.S, table) != nil {
+	if l, ok := e.(*predicate.Literal); ok && l.Type().Kind == schema.String && chosen(l.Value.S) {
 		return l
 	}
 	for _, child := range e.Children() {
-		if l := QuotedName(child, table); l != nil {
+		if l := findText(child, chosen); l != nil {
 			return l
 		}
 	}

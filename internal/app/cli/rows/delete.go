@@ -151,7 +151,7 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 var aliasOps = bridge.Of[bridge.Aliases[schema.Table]]()
 
 // checkCertain checks the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
-// gave none, and one that has the name of a column as a text.
+// gave none, and one that may have the name of a column as a text.
 func (a *app) checkCertain(c *condition) error {
 	bound, err := c.bind()
 	if err != nil {
@@ -160,7 +160,14 @@ func (a *app) checkCertain(c *condition) error {
 	if a.Zone == "" && bound.NeedsZone() {
 		return base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)
 	}
-	return checkQuotedNames(c.Expr, c.table)
+	if err := checkQuotedNames(c.Expr, c.table); err != nil {
+		return err
+	}
+	if l := base.OnlyText(c.Expr); l != nil {
+		return base.Usagef("--where uses no column, so it would match all rows or none: %s is a text, and names "+
+			"take back quotes; for all rows, give --where true", l.Value.SQL())
+	}
+	return nil
 }
 
 // tryDelete is the dry run. It reads all that the real run would read.

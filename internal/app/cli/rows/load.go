@@ -229,11 +229,14 @@ func merged(first, second []arrow.Field) *arrow.Schema {
 // findColumns replaces the known columns by the columns of the input.
 func (l *load) findColumns(ctx context.Context) (err error) {
 	l.input.begin("looked at")
-	l.columns, err = l.input.Columns(ctx, merged(l.columns.Fields(), l.declared))
-	if unclear := l.input.Unclear(); err == nil && unclear != nil && l.table == nil { // a new table gets all columns
-		l.Note(fmt.Sprintf("Warning: some columns become strings, because %v.", unclear))
+	known := merged(l.columns.Fields(), l.declared)
+	if l.columns, err = l.input.Columns(ctx, known); err != nil {
+		return err
 	}
-	return err
+	if unclear := l.input.Unclear(); unclear != nil && l.table == nil { // a new table gets all columns
+		l.Note(fmt.Sprintf("Some columns become strings, because %v.", unclear))
+	}
+	return l.input.CheckFolders(l.columns, known, l.table == nil || l.addColumns)
 }
 
 // rows returns the rows of the input. It notes the columns of the table that they lack.

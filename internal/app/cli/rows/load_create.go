@@ -77,9 +77,6 @@ func (l *load) checkAndCreate(
 		if columns = l.newColumns(columns); columns.NumFields() == 0 {
 			return errors.New("the input has no columns for a new table: give --schema")
 		}
-		if err := l.input.CheckFolders(columns); err != nil {
-			return err
-		}
 		if changes, err = definition.New(columns, l.definition); err != nil {
 			return base.Explain(l.name, err)
 		}
