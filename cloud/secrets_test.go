@@ -42,4 +42,8 @@ func TestErrorsRepeatNoSecretOfAURL(t *testing.T) {
 			}
 		}
 	}
+	_, err := s3store.Storage("endpoint=user:SECRET@127.0.0.1:1")(ctx, "s3://lake/t", nil)
+	if !errors.Is(err, cloud.ErrURL) || strings.Contains(err.Error(), "SECRET") {
+		t.Errorf("the parameters for a catalog's table: got %v", err)
+	}
 }

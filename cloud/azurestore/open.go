@@ -77,7 +77,7 @@ func NewTransport() http.RoundTripper { return objects.NewTransport() }
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
 // parameters may have endpoint=URL, which replaces the address of the account. Others are ignored.
 func Storage(parameters string) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {
-	return objects.Storage(func(_ context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
+	return objects.Storage(parameters, func(_ context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
 		q, err := url.ParseQuery(parameters)
 		if err != nil || !slices.Contains([]string{"abfss", "abfs", "wasbs", "wasb"}, u.Scheme) {
 			return nil, errors.Join(fmt.Errorf("%w on Azure", ErrURL), err)

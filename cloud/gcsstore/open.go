@@ -73,7 +73,7 @@ func NewTransport() http.RoundTripper { return newTransport() }
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials.
 // parameters may have user_project and universe_domain, as for [Open]. Others are ignored.
 func Storage(parameters string) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {
-	return objects.Storage(func(ctx context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
+	return objects.Storage(parameters, func(ctx context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
 		q, err := url.ParseQuery(parameters)
 		if err != nil || u.Scheme != "gs" {
 			return nil, errors.Join(fmt.Errorf("%w on Google Cloud Storage", ErrURL), err)

@@ -90,7 +90,7 @@ func New(client *s3.Client, bucket, path string, o Options) (*Store, error) {
 // Storage returns a function for [catalog.Options].Storage that opens folders with the catalog's credentials. A catalog
 // doesn't say where a bucket is, so parameters may be those of [Open], such as "region=eu-central-1".
 func Storage(parameters string) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {
-	return objects.Storage(func(ctx context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
+	return objects.Storage(parameters, func(ctx context.Context, u *url.URL, keys *objects.Keys) (*Store, error) {
 		if !slices.Contains([]string{"s3", "s3a", "s3n"}, u.Scheme) {
 			return nil, fmt.Errorf("%w on S3", ErrURL)
 		}

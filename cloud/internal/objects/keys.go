@@ -13,12 +13,13 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Storage returns a function for [catalog.Options].Storage. It calls open with the parsed location of a table.
+// Storage returns a function for [catalog.Options].Storage. It calls open with the parsed location of a table, unless
+// that or the parameters for it have a secret.
 func Storage(
-	open func(context.Context, *url.URL, *Keys) (*Store, error),
+	parameters string, open func(context.Context, *url.URL, *Keys) (*Store, error),
 ) func(context.Context, string, *catalog.Credentials) (catalog.Folder, error) {
 	return func(ctx context.Context, location string, credentials *catalog.Credentials) (catalog.Folder, error) {
-		if err := urlsecret.Check(location); err != nil {
+		if err := urlsecret.Check(location + "?" + parameters); err != nil {
 			return nil, fmt.Errorf("cloud: %w: %w", ErrURL, err)
 		}
 		u, err := url.Parse(location)
