@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deltaskip/deltaskip/catalog"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 // catalogSettings say how to reach the catalog of tables that are named uc://CATALOG.SCHEMA.TABLE. The flags and the
@@ -39,8 +40,8 @@ func (c *catalogSettings) setClient(getenv func(string) string) error {
 	if !strings.Contains(url, "://") { // as Databricks' programs allow
 		url = "https://" + url
 	}
-	if passwordInURL.MatchString(url) {
-		return errors.New("--catalog can't have a password: set --catalog-token-file")
+	if err := urlsecret.Check(url); err != nil {
+		return fmt.Errorf("--catalog: %w, or set --catalog-token-file", err)
 	}
 	token := fixedToken(cmp.Or(getenv("UNITY_CATALOG_TOKEN"), getenv("DATABRICKS_TOKEN")))
 	if c.tokenFile != "" {

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/tlscfg"
+
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 const httpTimeout = 15 * time.Second
@@ -66,6 +68,9 @@ func (s *settings) registryClient(brokerTokens tokenSource) (*sr.Client, error) 
 	user := cmp.Or(s.registryUser, u.User.Username())
 	urlPassword, _ := u.User.Password()
 	u.User = nil // errors of the client have its URL, so the password must not stay there
+	if err := urlsecret.Check(u.String()); err != nil {
+		return nil, fmt.Errorf("--registry: %w", err)
+	}
 
 	for name := range s.registryHeaders {
 		if strings.ContainsAny(name, ": ") { // the error of a request would quote it, with what is meant as the value

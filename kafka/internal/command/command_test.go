@@ -102,6 +102,13 @@ func TestWrongSettings(t *testing.T) {
 		"can't have a user": {
 			"--sasl=oauthbearer", "--sasl-user=u", "--sasl-password=p", "--oauth-url=http://u:secret@127.0.0.1",
 		},
+		"--oauth-url: a URL can't": {
+			"--sasl=oauthbearer", "--sasl-user=u", "--sasl-password=p",
+			"--oauth-url=http://127.0.0.1:1/token?client_secret=secret",
+		},
+		"--registry: a URL can't":  {"--registry=http://user:secret@127.0.0.1:1?token=secret"},
+		"--catalog: a URL can't":   {"--table=uc://a.b.c", "--catalog=127.0.0.1:1/?token=secret"},
+		"--table: a URL can't":     {"--table=s3://lake/t?endpoint=http://u:secret@127.0.0.1:1"},
 		"set --catalog":            {"--table=uc://a.b.c"},
 		"refuse, add or ignore":    {"--new-fields=drop"},
 		"--registry-header is not": {"--registry-header=Authorization: Bearer secret"},

@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 )
 
 const (
@@ -109,6 +111,9 @@ func (s *loginSettings) oauthTokens(client *http.Client) (tokenSource, error) {
 	}
 	if u, err := url.Parse(s.oauthURL); err != nil || !isHTTP(u) || u.User != nil {
 		return nil, errors.New("--oauth-url must begin with http:// or https://, and can't have a user")
+	}
+	if err := urlsecret.Check(s.oauthURL); err != nil {
+		return nil, fmt.Errorf("--oauth-url: %w", err)
 	}
 	return s.clientCredentials(client), nil
 }

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/catalog"
+	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -56,12 +56,6 @@ type settings struct {
 	demoTime time.Duration
 	version  bool
 }
-
-var (
-	// The colon before a password is one that no port follows. abfss://container@account has none.
-	passwordInURL  = regexp.MustCompile(`://[^/:]*:\d*([^\d/? ]\S*)?@`)
-	signatureInURL = regexp.MustCompile(`[?&]sig=`)
-)
 
 // complete checks the settings, and derives all of the sink's configuration but the stores.
 func (s *settings) complete(c Command) error {
@@ -130,10 +124,11 @@ func (s *settings) checkLocations() error {
 	if s.deadLetters != "" && locationOf(s.deadLetters) == locationOf(s.table) {
 		return errors.New("--dead-letters needs a table of its own")
 	}
-	for _, url := range []string{s.table, s.deadLetters} {
-		if passwordInURL.MatchString(url) || signatureInURL.MatchString(url) {
-			return errors.New("a table's URL can't have a password or a signature, because errors show it")
-		}
+	if err := urlsecret.Check(s.table); err != nil {
+		return fmt.Errorf("--table: %w", err)
+	}
+	if err := urlsecret.Check(s.deadLetters); err != nil {
+		return fmt.Errorf("--dead-letters: %w", err)
 	}
 	return nil
 }
