@@ -71,7 +71,6 @@ type builder struct {
 	marks       map[int32]*mark
 	partitioner kgo.TopicPartitioner
 	lagging     map[int32]bool // partitions that have yet to reach their ends in topic
-	unfilled    []string       // partition columns whose fields no message has had
 	held        held
 	recalled    *recall // nil unless events have arrived late
 	replaying   bool    // the messages are dead letters, or follow them
@@ -118,7 +117,6 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 		}
 		columns = a.columns
 		b.properties = a.head.Metadata.Configuration
-		b.unfilled = a.partitionsFromMessages()
 	}
 	b.fullBytes = a.fullBatchBytes()
 	if b.addsColumns {
@@ -242,7 +240,6 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 	}
 	b.claim(e)
 	b.expectLargeValues(e)
-	b.noticePartitionFields(e.Row)
 	if e.Op == "u" && e.OldKey != nil { // no delete event will come for the old key
 		x.Deleted = true
 		x.key = hashKey(e.OldKey)
@@ -336,9 +333,6 @@ func (b *builder) flush(ctx context.Context) error {
 		}
 	}
 	if b.table != nil {
-		if err := b.checkPartitionFields(full); err != nil {
-			return err
-		}
 		if err := b.checkLargeValues(ctx, full); err != nil {
 			return err
 		}

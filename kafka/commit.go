@@ -133,8 +133,6 @@ func (a *attempt) draftDefaults(rows arrow.RecordBatch) (arrow.RecordBatch, erro
 
 func hasDefault(f arrow.Field) bool { return f.Metadata.FindKey("CURRENT_DEFAULT") >= 0 }
 
-func isGenerated(f arrow.Field) bool { return f.Metadata.FindKey("delta.generationExpression") >= 0 }
-
 // checkPartitionValues warns if no row of a batch has a value in a partition column.
 func (a *attempt) checkPartitionValues(rows arrow.RecordBatch, extras []extra) {
 	isWritten := func(x extra) bool { return !x.Deleted }

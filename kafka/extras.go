@@ -99,11 +99,8 @@ func (s *Sink) extraColumns(forUpsert bool) []extraColumn {
 
 // isOwnColumn reports whether a column is one that the sink writes, or did with other settings.
 func (c *Config) isOwnColumn(name string) bool {
-	return c.isDateColumn(name) || strings.HasPrefix(name, "kafka_") || strings.HasPrefix(name, "debezium_")
-}
-
-func (c *Config) isDateColumn(name string) bool {
-	return c.DateFrom != "" && strings.EqualFold(name, c.DateColumn)
+	isDate := c.DateFrom != "" && strings.EqualFold(name, c.DateColumn)
+	return isDate || strings.HasPrefix(name, "kafka_") || strings.HasPrefix(name, "debezium_")
 }
 
 // ownColumns returns the columns of the table whose values come from the sink.

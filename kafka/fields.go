@@ -122,7 +122,7 @@ func (b *builder) earlierFields() []sourceField {
 	}
 	var fields []sourceField
 	for _, f := range b.columns {
-		if !b.config.isOwnColumn(f.Name) && !isGenerated(f) {
+		if !b.config.isOwnColumn(f.Name) && f.Metadata.FindKey("delta.generationExpression") < 0 {
 			fields = append(fields, sourceField{Name: f.Name, Type: typeOf(f).String()})
 		}
 	}

@@ -20,7 +20,6 @@ const (
 	lostMessages    = "lost-messages"
 	lostTombstones  = "lost-tombstones"
 	lostNotes       = "lost-notes"
-	nullPartitions  = "null-partitions"
 	keyDiffers      = "key-differs"
 	lostKey         = "lost-key"
 	severalTables   = "several-tables"
@@ -40,7 +39,7 @@ const (
 // Losses returns the names that [Config.AcceptLoss] takes. docs/kafka.md explains them.
 func Losses() []string {
 	return []string{
-		lostMessages, lostTombstones, lostNotes, nullPartitions,
+		lostMessages, lostTombstones, lostNotes,
 		keyDiffers, lostKey, severalTables,
 		noSchemas, roundedTimes, replacedNulls,
 		missedDeletes, staleRows,

@@ -350,11 +350,11 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.broker.Compact()
 			return []string{b}
 		},
-		"a partition field is null": func(r *mirrorRig) []string {
+		"a message lacks its partition field": func(r *mirrorRig) []string {
 			r.Format = kafka.JSON
 			d := deltaskip.Definition{PartitionBy: []string{"v"}}
 			must(deltaskip.Create(r.t.Context(), r.table, columns("id int, v string"), d, deltaskip.Options{})).Close()
-			r.send(null)
+			r.send(`{"id":1}`)
 			return []string{null}
 		},
 	} {

@@ -207,9 +207,10 @@ func TestPartitionColumnOfStrings(t *testing.T) {
 	d := deltaskip.Definition{PartitionBy: []string{"date"}}
 	must(deltaskip.Create(t.Context(), r.table, columns("at string, date string"), d, deltaskip.Options{})).Close()
 	r.send(`{"at":"2026-01-31T12:00:00Z"}`)
-	r.stopsAt("null-partitions", `no field for the partition column "date"`)
+	r.drain()
+	r.warned(`no value for the partition column "date"`)
 	r.DateFrom = "at"
 	r.send(`{"at":"2026-01-31T12:00:00Z"}`)
 	r.drain()
-	expect(t, rowsOf(t, r.table, "date"), `{"date":"2026-01-31"}`, `{"date":"2026-01-31"}`)
+	expect(t, rowsOf(t, r.table, "date"), `{"date":null}`, `{"date":"2026-01-31"}`)
 }
