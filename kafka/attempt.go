@@ -140,7 +140,7 @@ func (a *attempt) consume(ctx, stop context.Context, messages *subscription, b *
 			committed = a.lastCommit.done
 		} else if err := a.lastCommit.wait(); err != nil {
 			return err
-		} else if !b.batch.isEmpty() || len(b.held.queues) > 0 || b.awaitsRepair() {
+		} else if !b.batch.isEmpty() || len(b.held.queues) > 0 || b.awaitsRepair() || b.awaitsPartitions() {
 			due = time.After(time.Until(b.due))
 		}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip/definition"
@@ -81,7 +82,9 @@ type builder struct {
 	moving  *mark
 	unmoved mark
 
-	hasSeenUnchanged, hasSeenOtherKey bool
+	snapshotEnds map[int32]kadm.ListedOffset // of the partitions, when the snapshot was found complete
+
+	hasSeenUnchanged, hasSeenOtherKey, hasSeenSeveral bool
 
 	batch     *batch
 	rows      *records.JSONBuilder // has the rows of batch
@@ -210,7 +213,7 @@ func (b *builder) flushIfFull(ctx context.Context) error {
 func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 	switch reason := b.refused[positionOf(m)].(type) {
 	case doubt:
-		return b.allowAt(ctx, m, reason) // only a loss that isn't accepted is refused
+		return b.stopBefore(ctx, m, b.allow(reason)) // only a loss that isn't accepted is refused
 	case error:
 		return misfit{reason}
 	}
@@ -240,6 +243,7 @@ func (b *builder) addRow(ctx context.Context, m *kgo.Record) error {
 	}
 	b.claim(e)
 	b.expectLargeValues(e)
+	b.expectNoRow(e)
 	if e.Op == "u" && e.OldKey != nil { // no delete event will come for the old key
 		x.Deleted = true
 		x.key = hashKey(e.OldKey)

@@ -32,8 +32,9 @@ type extra struct {
 	resent      bool   // the row may lose against the one that the table has
 
 	// These are for large.go.
-	needsRow bool     // the row takes values from the one that it replaces
-	blank    []string // columns whose values the event may have left out
+	needsRow bool      // the row takes values from the one that it replaces
+	blank    []string  // columns whose values the event may have left out
+	added    *addition // nil unless the row may replace one of another source table
 
 	// These control an upsert, and are not stored.
 	Deleted   bool

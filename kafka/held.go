@@ -82,6 +82,9 @@ func (b *builder) tick(ctx context.Context) error {
 		}
 	}
 	b.due = time.Now().Add(b.config.Interval)
+	if err := b.checkCompleteSnapshot(ctx); err != nil {
+		return err
+	}
 	if err := b.endDriftIfRepaired(ctx); err != nil {
 		return err
 	}

@@ -15,6 +15,9 @@ import (
 
 const keysProperty = "deltaskip.keys"
 
+// routedTableField is what Debezium's router adds to a key if it sends several tables to one topic. No row has it.
+const routedTableField = "__dbz__physicalTableIdentifier"
+
 // takeKey makes the columns of a message's key the table's key. So the table follows a change of the primary key.
 func (b *builder) takeKey(ctx context.Context, m *kgo.Record) error {
 	names, err := b.decoder.KeyColumns(ctx, m)
@@ -87,6 +90,7 @@ func (b *builder) checkKey(ctx context.Context, e *event) error {
 	if err != nil {
 		return errorAt(e.message, err)
 	}
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == routedTableField })
 	e.hasOwnKey = sameNames(names, b.config.Keys)
 	if len(names) == 0 || e.hasOwnKey {
 		return nil

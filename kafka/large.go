@@ -33,7 +33,7 @@ func erasedValue(column string) doubt {
 		loss: erasedValues,
 		reason: fmt.Sprintf("an update would erase the value of %q. Debezium has no placeholder for its type, so a "+
 			"large value that was left unchanged looks like NULL", column),
-		remedy: setFullIdentity + ", and keep the events' envelopes" + forSentMessages,
+		remedy: setFullIdentity + forSentMessages,
 	}
 }
 
@@ -41,7 +41,8 @@ func erasedValue(column string) doubt {
 func (b *builder) expectLargeValues(e *event) {
 	x := &b.batch.extras[len(b.batch.extras)-1]
 	// The row of a repeated update may have been deleted since. Then that delete follows again.
-	isRepeated := b.mayBeDone(e) && !b.replaying
+	_, wasDeleted := b.mirror.deletes.of(e.key)
+	isRepeated := (b.mayBeDone(e) || wasDeleted && !e.isFirstTime) && !b.replaying
 	x.needsRow = len(x.Unchanged) > 0 && !isRepeated && !b.hasTold(missingValues)
 	if !b.hasTold(erasedValues) {
 		x.blank = b.columnsNamed(e.Blank)
@@ -64,7 +65,7 @@ func (b *builder) checkLargeValues(ctx context.Context, full *batch) error {
 	var doubtful []int
 	columns := map[string]bool{}
 	for i, x := range full.extras {
-		if x.needsRow || len(x.blank) > 0 {
+		if x.needsRow || len(x.blank) > 0 || x.added != nil {
 			doubtful = append(doubtful, i)
 		}
 		for _, name := range x.blank {
@@ -146,9 +147,14 @@ func findLossesOfKey(full *batch, history []int, row textRow, columns []string) 
 		if storedPosition != nil && x.Position < *storedPosition {
 			continue // the table's row is newer, and stays
 		}
+		if x.added.meets(row) {
+			return map[position]doubt{x.position: replacedRow}, nil
+		}
+		if x.Deleted || len(x.Unchanged)+len(x.blank) == 0 {
+			clear(found) // the wrong row never gets into the table
+		}
 		if x.Deleted {
 			row = nil
-			clear(found) // the wrong row never gets into the table
 			continue
 		}
 		if x.needsRow && row == nil {
@@ -167,6 +173,7 @@ func findLossesOfKey(full *batch, history []int, row textRow, columns []string) 
 			row = textRow{}
 		}
 		maps.Copy(row, written)
+		row[positionColumn] = &x.Position
 	}
 	return found, nil
 }

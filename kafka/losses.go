@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/deltaskip/deltaskip/kafka/internal/format"
 )
 
 // Where the sink can see that a commit may make rows wrong, it stops before that commit, unless the user has accepted
@@ -93,12 +95,27 @@ func (s *Sink) hasTold(loss string) bool {
 	return logged
 }
 
-// allowAt is like allow, for a doubt about a message. If the table stops, it has the messages before that one.
+// isFromDebezium reports whether a message surely is a change event. A field __deleted, or the name of a schema, may
+// only look like Debezium's.
+func (c *Config) isFromDebezium(m *kgo.Record) bool {
+	return c.Format == Debezium || format.HasChangeHeaders(m)
+}
+
+// allowAt is like allow, for a doubt about a change event. If the table stops, it has the messages before that one.
+// If the message may be no change event, the doubt is only a warning.
 func (b *builder) allowAt(ctx context.Context, m *kgo.Record, d doubt) error {
-	stop := b.allow(d)
-	if stop == nil {
+	if !b.config.isFromDebezium(m) {
+		b.warnOnce("if the messages are Debezium's events: " + d.reason + ". " + d.remedy)
 		return nil
 	}
+	if stop := b.allow(d); stop != nil {
+		return b.stopBefore(ctx, m, stop)
+	}
+	return nil
+}
+
+// stopBefore commits the messages before one, and returns the error with which the table stops there.
+func (b *builder) stopBefore(ctx context.Context, m *kgo.Record, stop error) error {
 	if !b.replaying { // half of a replay would bring back old values
 		if err := b.flush(ctx); err != nil {
 			return err

@@ -57,6 +57,11 @@ func withOldRow(m *kgo.Record, row string) *kgo.Record {
 	return edited(m, `"after":`, `"before":`+row+`,"after":`)
 }
 
+// unwrapped returns an event that is only its row.
+func (r *mirrorRig) unwrapped(row string) *kgo.Record {
+	return &kgo.Record{Value: withSchema(r.fields, []byte(row)), Headers: debeziumHeaders()}
+}
+
 var floats = field("v", "array", `"items":{"type":"float"}`)
 
 // Invariant 7.
@@ -86,13 +91,21 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 			stopped: []string{a}, accepted: []string{a, b},
 		},
 		{
-			name: "a second source table", loss: "several-tables", text: "such as orders and returns",
+			name: "a second source table inserts a key again", loss: "several-tables", text: "its own topic",
 			send: func(r *mirrorRig) {
-				r.change("c", a)
+				r.change("c", null)
 				r.name = "returns"
-				r.change("c", b)
+				r.produce(r.event("c", b), r.event("c", a))
 			},
-			stopped: []string{a}, accepted: []string{a, b},
+			stopped: []string{null, b}, accepted: []string{a, b},
+		},
+		{
+			name: "a snapshot has a key in two source tables", loss: "several-tables", text: "its own topic",
+			send: func(r *mirrorRig) {
+				rows := r.snapshot(null, b, a)
+				r.produce(rows[0], edited(rows[1], "orders", "returns"), edited(rows[2], "orders", "returns"))
+			},
+			stopped: []string{null, b}, accepted: []string{a, b},
 		},
 		{
 			name: "the schemas end", loss: "no-schemas", text: "schemas.enable=true",
@@ -192,16 +205,13 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 			stopped: []string{a}, accepted: []string{a, b},
 		},
 		{
-			name: "a later snapshot of a shared table", loss: "stale-rows", text: "write a new table",
+			name: "an unwrapped event shows that it lacks values", loss: "erased-values", text: "REPLICA IDENTITY FULL",
 			send: func(r *mirrorRig) {
-				r.PruneBySnapshot = true
-				r.produce(r.snapshot(a, b)...)
-				r.drain()
-				other := []deltaskip.Action{&deltaskip.Txn{AppID: "other-topic", Version: 1}}
-				must(open(r.t, r.table).AppendWith(r.t.Context(), deltaskip.AppendOptions{Actions: other}))
-				r.produce(r.snapshot(b)...)
+				r.declare(floats, field("w", "string"))
+				r.produce(r.unwrapped(`{"id":1,"v":[0.5],"w":"a"}`))
+				r.produce(r.unwrapped(`{"id":1,"v":null,"w":` + unavailable + `}`))
 			},
-			stopped: []string{a, b}, accepted: []string{a, b},
+			stopped: []string{`{"id":1,"v":[0.5]}`}, accepted: []string{null},
 		},
 		{
 			name: "an event without ts_ms seems older than a snapshot", loss: "skipped-events", text: "Keep ts_ms",
@@ -350,6 +360,70 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.broker.Compact()
 			return []string{b}
 		},
+		"plain JSON with __deleted has another message key": func(r *mirrorRig) []string {
+			r.Format = kafka.JSON
+			r.produce(&kgo.Record{Key: []byte(`{"user":7}`), Value: []byte(`{"id":1,"v":"a","__deleted":false}`)})
+			return []string{a}
+		},
+		"an outbox sends plain JSON": func(r *mirrorRig) []string {
+			r.Format = kafka.JSON
+			headers := append(debeziumHeaders(), kgo.RecordHeader{Key: "id", Value: []byte("7")})
+			r.produce(&kgo.Record{Value: []byte(a), Headers: headers})
+			return []string{a}
+		},
+		"MongoDB has a date": func(r *mirrorRig) []string {
+			r.declare(field("v", "string"), field("at", "int64", `"name":"org.apache.kafka.connect.data.Timestamp"`))
+			m := r.unwrapped(`{"id":1,"v":"a","at":5}`)
+			m.Headers[0].Value = []byte("mongodb")
+			r.produce(m)
+			return []string{a}
+		},
+		"an unwrapped event sets an array to NULL": func(r *mirrorRig) []string {
+			r.declare(floats)
+			r.produce(r.unwrapped(`{"id":1,"v":[0.5]}`), r.unwrapped(null))
+			return []string{null}
+		},
+		"an unwrapped update of a deleted row is sent again": func(r *mirrorRig) []string {
+			r.BatchBytes = 1
+			update := r.unwrapped(`{"id":1,"v":` + unavailable + `}`)
+			deletion := r.unwrapped(`{"id":1,"__deleted":true}`)
+			r.produce(r.unwrapped(a), r.unwrapped(b), update, deletion, again(update), again(deletion))
+			return []string{b}
+		},
+		"a later update has the missing value": func(r *mirrorRig) []string {
+			r.change("c", b)
+			r.drain()
+			r.produce(r.event("u", `{"id":1,"v":`+unavailable+`}`), r.event("u", a))
+			return []string{a, b}
+		},
+		"the partitions of a source table share a topic": func(r *mirrorRig) []string {
+			rows := r.snapshot(a, b)
+			r.produce(rows[0], edited(rows[1], "orders", "orders_2"))
+			r.change("d", `{"id":1}`)
+			r.name = "orders_2"
+			insert := r.event("c", null)
+			insert.Key = []byte(`{"id":1,"__dbz__physicalTableIdentifier":"orders_2"}`)
+			r.produce(insert, again(insert))
+			r.produce(r.snapshot(null, b)...)
+			return []string{null, b}
+		},
+		"a shared table gets a later snapshot": func(r *mirrorRig) []string {
+			r.PruneBySnapshot = true
+			r.produce(r.snapshot(a, b)...)
+			r.drain()
+			other := []deltaskip.Action{&deltaskip.Txn{AppID: "other-topic", Version: 1}}
+			must(open(r.t, r.table).AppendWith(r.t.Context(), deltaskip.AppendOptions{Actions: other}))
+			r.produce(r.snapshot(b, a)...)
+			return []string{a, b}
+		},
+		"a table without positions gets a later snapshot": func(r *mirrorRig) []string {
+			r.NewFields = kafka.Refuse
+			d := deltaskip.Definition{}
+			must(deltaskip.Create(r.t.Context(), r.table, columns("id int, v string"), d, deltaskip.Options{})).Close()
+			r.produce(r.snapshot(a, b)...)
+			r.produce(r.snapshot(b, a)...)
+			return []string{a, b}
+		},
 		"a message lacks its partition field": func(r *mirrorRig) []string {
 			r.Format = kafka.JSON
 			d := deltaskip.Definition{PartitionBy: []string{"v"}}
@@ -407,10 +481,30 @@ func TestPruningEndsTheStopAtASnapshot(t *testing.T) {
 			r.stopsAt("stale-rows", "Set --prune-by-snapshot")
 			r.PruneBySnapshot = true
 			r.change("c", `{"id":5}`)
-			r.drain()
+			s := r.start()
+			r.catchUp(s)
+			eventually(t, "the stale row is gone", func() bool { return r.log.has("deleted the stale rows") })
+			s.stop()
 			r.equals(ids(2, 6))
 		})
 	}
+}
+
+// The last row of a snapshot has a partition of its own, so it may arrive before the others.
+func TestHarmlessSnapshotInSeveralPartitions(t *testing.T) {
+	r := newMirror(t, 2)
+	r.BatchBytes = 1
+	for range 2 {
+		rows := r.snapshot(ids(0, 12)...)
+		for _, m := range rows[:len(rows)-1] {
+			m.Partition = 1
+		}
+		r.produce(rows...)
+		r.drain()
+	}
+	r.change("c", `{"id":12}`)
+	r.drain()
+	r.equals(ids(0, 13))
 }
 
 func TestReplayEndsTheStopAtAMissingValue(t *testing.T) {

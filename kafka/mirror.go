@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 //
 //	keys.go       is the table's key that of the message?
 //	settings.go   does the event show a setting of the connector that falsifies values?
+//	several.go    does the event replace a row of another source table?
 //	order.go      where does the event stand among the others, and is it outdated?
 //	recall.go     has the source deleted the row since?
 //	fields.go     has the source changed its columns?  (types.go: their types, defaults.go: the values of old rows)
@@ -186,30 +186,6 @@ func (b *builder) askForPositions(ctx context.Context, e *event) error {
 	}
 	b.mirror.hasPositions = true
 	return errSchemaChanged // the next attempt adds the column
-}
-
-// followSource notes the source table, and stops at an event of another one.
-func (b *builder) followSource(ctx context.Context, e *event) error {
-	if e.Source == nil {
-		return nil
-	}
-	note := b.source
-	note.Table = cmp.Or(note.Table, e.Source.Table)
-	note.HasOwnKey = note.HasOwnKey || e.hasOwnKey
-	isOther := e.Source.Table != "" && e.Source.Table != note.Table
-	if isOther && !b.hasTold(severalTables) {
-		err := b.allowAt(ctx, e.message, doubt{
-			loss: severalTables,
-			reason: fmt.Sprintf("the topic has events of several source tables, such as %s and %s, whose rows "+
-				"replace each other if their keys are equal", note.Table, e.Source.Table),
-			remedy: "Unless the keys are distinct, or the table was renamed, give each its own topic and a new table",
-		})
-		if err != nil {
-			return err
-		}
-	}
-	note.Several = note.Several || isOther
-	return b.recordSource(ctx, note)
 }
 
 // stop commits the messages before an event, and returns the error with which the table waits for a person. The event

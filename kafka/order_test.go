@@ -160,7 +160,6 @@ func TestNoteFencesOtherInstances(t *testing.T) {
 
 func TestSeveralSourceTables(t *testing.T) {
 	r := newMirror(t, 1)
-	r.AcceptLoss = []string{"several-tables"}
 	r.change("c", `{"id":1}`)
 	r.name = "returns"
 	r.change("c", `{"id":2}`)

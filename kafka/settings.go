@@ -12,14 +12,11 @@ import (
 
 // checkSettings stops at an event that shows such a setting.
 func (b *builder) checkSettings(ctx context.Context, e *event) error {
-	if !e.Debezium || e.Tombstone || e.Op == "t" {
+	if !e.Debezium || e.Tombstone || e.Op == "t" || !b.config.isFromDebezium(e.message) {
 		return nil
 	}
-	// A field __deleted, or the name of a schema, may only look like Debezium's.
-	if b.config.Format == Debezium || format.HasDebeziumHeader(e.message) {
-		if err := b.checkSchema(ctx, e); err != nil {
-			return err
-		}
+	if err := b.checkSchema(ctx, e); err != nil {
+		return err
 	}
 	return b.checkNulls(ctx, e)
 }
@@ -36,7 +33,7 @@ func (b *builder) checkSchema(ctx context.Context, e *event) error {
 				"a new snapshot from a new topic to a new table",
 		})
 	}
-	if b.checked[e.Schema] {
+	if b.checked[e.Schema] || format.ConnectorOf(e.message) == "mongodb" { // its times have no smaller digits
 		return nil
 	}
 	for _, f := range e.Schema.Fields {

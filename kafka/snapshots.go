@@ -21,6 +21,8 @@ type snapshotNote struct {
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
 	HasFirst bool  `json:"hasFirst,omitempty"` // the sink has seen its first row
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
+
+	Unchecked bool `json:"unchecked,omitempty"` // when it is complete, the sink has to look for stale rows
 }
 
 // mayInclude reports whether the rows of the snapshot may show a change already. After a blocking snapshot, the
@@ -219,10 +221,11 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 		return nil // another partition has got to a newer snapshot
 	case isOther:
 		*s = snapshotNote{Start: e.own, Sent: e.Sent}
+		b.snapshotEnds = nil
 	case e.own.before(s.Start):
 		s.Start = e.own
 	}
-	if err := b.checkStaleRows(ctx, e, *s, isOther); err != nil {
+	if err := b.checkStaleRows(ctx, e, s, isOther); err != nil {
 		return err
 	}
 	s.Prunes = s.Prunes || prunes

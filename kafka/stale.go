@@ -3,69 +3,147 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/deltaskip/deltaskip"
 )
 
 // A new snapshot replaces the rows that the source still has. Unless it prunes, the table keeps those that the source
-// deleted while the connector wasn't reading.
+// deleted while the connector wasn't reading. The table stops only if it has such rows.
 //
-// With one partition and with positions, the sink knows these rows when the last row of the snapshot arrives, and stops
-// only if there are any. Otherwise it never knows them, and stops when the snapshot begins.
+// With one partition, the sink knows them when the last row of the snapshot arrives. With several, it knows them when
+// all partitions have caught up with that row. Without positions, or in a shared table, it never does, and only warns.
 
-// checkStaleRows stops at a row of a snapshot that would leave stale rows in the table. isNew is set for the first row
-// of it that arrives.
-func (b *builder) checkStaleRows(ctx context.Context, e *event, s snapshotNote, isNew bool) error {
-	marker := e.Source.Snapshot
-	if b.hasTold(staleRows) || !isNew && !isLast(marker) {
+// nextRowTime is how long after the first row of a snapshot the second one may reach the brokers.
+const nextRowTime = time.Second
+
+const setPruning = "Set --prune-by-snapshot, unless the snapshot has a filter"
+
+func staleRowsOf(s snapshotNote) doubt {
+	return doubt{
+		loss:   staleRows,
+		reason: "a new snapshot lacks rows of the table, so the table would keep rows that the source has deleted",
+		remedy: fmt.Sprintf("%s, or go on, and then run: deltaskip delete TABLE --where %q", setPruning, s.olderRows()),
+	}
+}
+
+// checkStaleRows stops at a row of a snapshot that would leave stale rows in the table, or notes that this has to be
+// checked later. isNew is set for the first row of it that arrives.
+func (b *builder) checkStaleRows(ctx context.Context, e *event, s *snapshotNote, isNew bool) error {
+	if !isNew && !isLast(e.Source.Snapshot) || b.config.PruneBySnapshot && !b.source.Several {
 		return nil
 	}
 	isShared, err := b.isShared(ctx)
 	if err != nil {
 		return err
 	}
-	d := doubt{
-		loss:   staleRows,
-		reason: "the table has rows from before a new snapshot, and would keep those that the source has deleted",
-		remedy: "Set --prune-by-snapshot, unless the snapshot has a filter",
-	}
 	var older deltaskip.Query
 	if b.mirror.hasPositions {
 		older.Where = s.olderRows()
 	}
-
-	var mayBeStale bool
-	switch earlier := b.source.Snapshot.Start; {
-	case isShared: // before the topic's first snapshot, the rows are those of the others
-		d.remedy = sharedTable
-		mayBeStale = isNew && earlier != stamp{} && earlier.Log != s.Start.Log
-	case b.config.PruneBySnapshot:
-	case len(b.topic.ends) > 1 || !b.mirror.hasPositions:
-		mayBeStale = isNew
-	default:
-		d.remedy += fmt.Sprintf(", or go on, and then run: deltaskip delete TABLE --where %q", older.Where)
-		mayBeStale, err = b.mayEndSnapshot(ctx, e)
+	isExact := b.mirror.hasPositions && !isShared
+	hasOnePartition := len(b.topic.ends) == 1
+	if !isNew && !(isExact && hasOnePartition) {
+		return nil
 	}
-	if !mayBeStale || err != nil {
-		return err
-	}
+	s.Unchecked = isExact && !hasOnePartition // a partition that lags may have older rows, too
 	if found, err := b.hasOtherRows(ctx, older, e); !found || err != nil {
 		return err
 	}
-	return b.allowAt(ctx, e.message, d)
+
+	const begun = "a new snapshot has begun. The table keeps the rows that the source deleted while the connector " +
+		"wasn't reading. "
+	switch {
+	case isShared:
+		b.warnOnce(begun + sharedTable)
+	case !isExact:
+		b.warnOnce(begun + "Set --source-columns and --prune-by-snapshot, and take another one")
+	case !hasOnePartition:
+		b.warnOnce(begun + "If there are any at its end, the sink stops. " + setPruning)
+	default:
+		if isEnd, err := b.endsSnapshot(ctx, e); !isEnd || err != nil {
+			return err
+		}
+		return b.allowAt(ctx, e.message, staleRowsOf(*s))
+	}
+	return nil
 }
 
-// mayEndSnapshot reports whether a row may be the last one of its snapshot, in a topic with one partition. A snapshot
-// of one row marks it as its first, so only the next message can tell.
-func (b *builder) mayEndSnapshot(ctx context.Context, e *event) (bool, error) {
+// awaitsPartitions reports whether a complete snapshot has yet to be checked for stale rows.
+func (b *builder) awaitsPartitions() bool {
+	return b.source.Snapshot.Unchecked && b.source.Snapshot.Complete
+}
+
+// checkCompleteSnapshot stops if the table has stale rows when all partitions have written their rows of a snapshot.
+func (b *builder) checkCompleteSnapshot(ctx context.Context) error {
+	if !b.awaitsPartitions() {
+		return nil
+	}
+	if hasAll, err := b.hasWholeSnapshot(ctx); !hasAll || err != nil {
+		return err
+	}
+	note := b.source
+	s := &note.Snapshot
+	rows, err := b.table.Count(ctx, deltaskip.Query{Where: s.olderRows(), Limit: 1})
+	if err != nil {
+		return err
+	}
+	if err := b.checkNotes(ctx); err != nil { // another instance may have got to a newer snapshot
+		return err
+	}
+	s.Unchecked = false
+	s.Prunes = b.config.PruneBySnapshot && s.HasFirst
+	if rows > 0 && !s.Prunes {
+		if err := b.allow(staleRowsOf(*s)); err != nil {
+			return err
+		}
+	}
+	if err := b.recordSource(ctx, note); err != nil {
+		return err
+	}
+	return b.pruneIfDue(ctx)
+}
+
+// hasWholeSnapshot commits the batch, and reports whether the table has all messages that the topic had when the
+// snapshot was found complete.
+func (b *builder) hasWholeSnapshot(ctx context.Context) (bool, error) {
+	if err := b.commitNow(ctx); err != nil {
+		return false, err
+	}
+	if b.snapshotEnds == nil {
+		ends, err := b.listEnds(ctx)
+		if err != nil {
+			return false, err
+		}
+		b.snapshotEnds = ends
+	}
+	now, err := b.readProgress(ctx)
+	if err != nil {
+		return false, err
+	}
+	for partition, end := range b.snapshotEnds {
+		next := max(now.of(b.offsetApp(partition))+1, b.topic.starts[partition].Offset)
+		if next < end.Offset {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// endsSnapshot reports whether a row is the last one of its snapshot, in a topic with one partition. A snapshot of one
+// row marks it as its first, so only the next message can tell.
+func (b *builder) endsSnapshot(ctx context.Context, e *event) (bool, error) {
 	if !isFirst(e.Source.Snapshot) {
 		return isLast(e.Source.Snapshot), nil
+	}
+	m := e.message
+	if b.topic.ends[m.Partition].Offset <= m.Offset+1 {
+		sleep(ctx, nextRowTime)
 	}
 	ends, err := b.listEnds(ctx)
 	if err != nil {
 		return false, err
 	}
-	m := e.message
 	for next, err := range b.reread(ctx, m.Partition, m.Offset+1, ends[m.Partition].Offset-1) {
 		if err != nil {
 			return false, err

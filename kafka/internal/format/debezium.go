@@ -135,7 +135,7 @@ func HasOldKey(m *kgo.Record) bool { return lastHeader(m, oldKeyHeader) != nil }
 
 // isUnwrapped reports whether a row shows that Debezium's transformation ExtractNewRecordState made it.
 func isUnwrapped(m *kgo.Record, row gjson.Result, t *dataType) bool {
-	if HasDebeziumHeader(m) || t != nil && isRowName(t.Name) {
+	if hasDebeziumHeader(m) || t != nil && isRowName(t.Name) {
 		return true
 	}
 	return strings.Contains(row.Raw, `"__deleted"`) && row.Get("__deleted").Exists() // the search is much faster
@@ -146,8 +146,16 @@ func isRowName(name string) bool {
 	return strings.HasSuffix(name, ".Value") && strings.Count(name, ".") >= 3
 }
 
-// HasDebeziumHeader reports whether Debezium has put a header on a message.
-func HasDebeziumHeader(m *kgo.Record) bool {
+// HasChangeHeaders reports whether a message has the headers of a change event. Debezium's outbox router keeps them on
+// an application's own messages, and adds the header id.
+func HasChangeHeaders(m *kgo.Record) bool {
+	return hasDebeziumHeader(m) && lastHeader(m, "id") == nil
+}
+
+// ConnectorOf returns the kind of the connector that a header of a message names, or "".
+func ConnectorOf(m *kgo.Record) string { return string(lastHeader(m, connectorHeader)) }
+
+func hasDebeziumHeader(m *kgo.Record) bool {
 	return slices.ContainsFunc(m.Headers, func(h kgo.RecordHeader) bool {
 		return strings.HasPrefix(h.Key, "__debezium.")
 	})
@@ -167,8 +175,16 @@ func (d *Decoder) unwrapped(m *kgo.Record, row gjson.Result, t *dataType) (Event
 		}
 	}
 	d.doubts.unwrapped = true
-	d.doubts.aboutType(t, string(lastHeader(m, connectorHeader)))
+	d.doubts.aboutType(t, ConnectorOf(m))
 	e.OldKey = d.keyInHeader(m, oldKeyHeader, t)
 	e.NewKey = d.keyInHeader(m, newKeyHeader, t)
-	return d.withRow(e, row, t)
+	e, err := d.withRow(e, row, t)
+	// The event has no old row even with REPLICA IDENTITY FULL. Only a placeholder shows that it may lack values.
+	if len(e.Unchanged) == 0 {
+		for _, name := range e.Blank {
+			d.doubts.tellOnce(toastWarning, t.field(name))
+		}
+		e.Blank = nil
+	}
+	return e, err
 }

@@ -74,7 +74,7 @@ func (d *Decoder) tombstone(ctx context.Context, m *kgo.Record) (Event, error) {
 		return Event{}, fmt.Errorf("the key of a tombstone: %w", err)
 	}
 	e.Schema = nil // a key doesn't declare the table's columns
-	e.Debezium = d.Debezium || HasDebeziumHeader(m)
+	e.Debezium = d.Debezium || hasDebeziumHeader(m)
 	e.NewKey = d.keyInHeader(m, newKeyHeader, t)
 	return e, nil
 }
