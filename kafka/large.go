@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip"
 )
 
 // An update may lack a large value that it left unchanged. With a placeholder, the row keeps the value that it has, so
@@ -62,20 +65,7 @@ func (b *builder) columnsNamed(names []string) (columns []string) {
 // checkLargeValues returns the [refusals] of the updates in a batch that would lose a large value. No commit may be
 // running.
 func (b *builder) checkLargeValues(ctx context.Context, full *batch) error {
-	var doubtful []int
-	columns := map[string]bool{}
-	for i, x := range full.extras {
-		if x.needsRow || len(x.blank) > 0 || x.added != nil {
-			doubtful = append(doubtful, i)
-		}
-		for _, name := range x.blank {
-			columns[name] = true
-		}
-	}
-	if len(doubtful) == 0 {
-		return nil
-	}
-	found, err := b.findLostValues(ctx, full, doubtful, slices.Collect(maps.Keys(columns)))
+	found, err := b.findLostValues(ctx, full)
 	if err != nil {
 		return cmp.Or(b.checkColumns(), err)
 	}
@@ -97,11 +87,68 @@ func (b *builder) checkLargeValues(ctx context.Context, full *batch) error {
 	return nil
 }
 
+// expectsTable reports whether a row is right only with a certain row in the table, or with none.
+func (x extra) expectsTable() bool { return x.needsRow || len(x.blank) > 0 || x.added != nil }
+
+// doubtfulRows returns the rows of a batch that have to be compared with the table's.
+//
+// Most updates only need a row to exist. A count shows that for all of them at once, and is much cheaper than reading.
+func (b *builder) doubtfulRows(ctx context.Context, full *batch) ([]int, error) {
+	if !slices.ContainsFunc(full.extras, extra.expectsTable) {
+		return nil, nil
+	}
+	deleted := map[uint64]bool{}
+	for _, x := range full.extras {
+		if x.Deleted {
+			deleted[x.key] = true
+		}
+	}
+	var doubtful, counted []int
+	isSeen := map[uint64]bool{}
+	for i, x := range full.extras {
+		switch {
+		case len(x.blank) > 0, x.added != nil, x.needsRow && (x.key == 0 || deleted[x.key]):
+			doubtful = append(doubtful, i)
+		case x.needsRow && !isSeen[x.key]: // the later rows of a key find its first one
+			counted = append(counted, i)
+		}
+		isSeen[x.key] = true
+	}
+	if len(counted) == 0 {
+		return doubtful, nil
+	}
+	keys, err := takeRows(b.keyColumns(full.rows), counted)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := b.table.Count(ctx, deltaskip.Query{Keys: keys})
+	if errors.Is(err, deltaskip.ErrKeyType) {
+		return nil, nil // the commit reports that
+	}
+	if err != nil {
+		return nil, fmt.Errorf("counting the rows that keep their large values: %w", err)
+	}
+	if rows != int64(len(counted)) {
+		doubtful = append(doubtful, counted...)
+	}
+	return doubtful, nil
+}
+
 // findLostValues applies the rows of a batch to the table's rows as the upsert will, but only for the keys of the
 // doubtful rows, and only in some columns.
-func (b *builder) findLostValues(
-	ctx context.Context, full *batch, doubtful []int, columns []string,
-) (map[position]doubt, error) {
+func (b *builder) findLostValues(ctx context.Context, full *batch) (map[position]doubt, error) {
+	doubtful, err := b.doubtfulRows(ctx, full)
+	if len(doubtful) == 0 || err != nil {
+		return nil, err
+	}
+	var columns []string
+	for _, i := range doubtful {
+		for _, name := range full.extras[i].blank {
+			if !slices.Contains(columns, name) {
+				columns = append(columns, name)
+			}
+		}
+	}
 	keys, err := b.keyTexts(full.rows)
 	if err != nil {
 		return nil, err
