@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,8 +20,8 @@ import (
 // action. If the value is a timestamp whose time zone is unknown, value is its lower bound, and upper its upper bound;
 // otherwise upper is nil. The caller releases both arrays.
 //
-// A missing value is NULL, as in Spark and delta-rs. As in Spark, only the column's exact physical name is its key.
-// An add without any map of values is an error, as in both.
+// A missing value is NULL, as in Spark and delta-rs. An add without any map of values is an error, as in both. So is
+// a value under a misspelled key: Spark reads NULL, delta-rs fails, and a change that took NULL would lose the value.
 //
 // Readers disagree about three kinds of text, so colstats allows for all meanings when it skips files. A row needs one
 // value, and gets one of them:
@@ -34,6 +35,9 @@ func PartitionValue(
 ) (value, upper arrow.Array, err error) {
 	if values == nil {
 		return nil, nil, errMissing
+	}
+	if err := checkSpelling(c, values); err != nil {
+		return nil, nil, err
 	}
 	value, upper, err = parseUndisputed(table, c, values[c.Physical[0]], zone, mem)
 	if !errors.Is(err, errDisputed) {
@@ -55,6 +59,21 @@ func PartitionValue(
 		b.AppendEmptyValue()
 	}
 	return b.NewArray(), nil, nil
+}
+
+// checkSpelling fails if a column's key is missing, but is there in another letter case or as the logical name.
+func checkSpelling(c *schema.Column, values map[string]*string) error {
+	physical := c.Physical[0]
+	if _, ok := values[physical]; ok {
+		return nil
+	}
+	for key := range values {
+		if strings.EqualFold(key, physical) || strings.EqualFold(key, c.Path[0]) {
+			return fmt.Errorf("the add action has its partition value under the key %q, and readers disagree about "+
+				"its meaning: commit the add again with the key %q", key, physical)
+		}
+	}
+	return nil
 }
 
 var (

@@ -109,7 +109,7 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 	}
 	f := u.fileOf(add)
 	f.Ref = ref
-	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
+	if u.clusteredByOthers(add) || !u.mayChoose(&f) || u.hasOddPartition(add) {
 		return
 	}
 	key := u.partitionKey(add)

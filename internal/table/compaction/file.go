@@ -128,6 +128,15 @@ func (c *compactor) partitionKey(add *action.Add) string {
 	return live.PartitionKey(datacolumn.WithNulls(c.schema, add.PartitionValues))
 }
 
+// hasOddPartition reports whether a file has no partition values, or has a key that is no partition column's. The
+// committer would reject its copy, which must not stop the work on other files. A purge can't skip a file, so it fails.
+func (c *compactor) hasOddPartition(add *action.Add) bool {
+	if c.o.Purge && deletedRows(add) > 0 {
+		return false
+	}
+	return len(datacolumn.WithNulls(c.schema, add.PartitionValues)) != len(c.schema.PartitionColumns)
+}
+
 // partitionValues undoes [live.PartitionKey]. A map takes ten times the memory of its key, so partitions keep none.
 func partitionValues(key string) map[string]*string {
 	next := func() *string {

@@ -214,6 +214,52 @@ func TestMissingPartitionValueIsNull(t *testing.T) {
 	}
 }
 
+func TestMisspelledPartitionKeyIsNoNull(t *testing.T) {
+	keys := map[string]string{"none": "Shop", "name": "shop"} // by the mode of column mapping
+	for mode, key := range keys {
+		for _, checkpointed := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/checkpoint=%t", key, checkpointed), func(t *testing.T) {
+				s := newShopTable(t, map[string]string{
+					"delta.columnMapping.mode": mode, "delta.checkpoint.writeStatsAsStruct": "true",
+				})
+				var right []*action.Add
+				for id := range int64(2) {
+					s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{id, new("a")}}))
+					s.editCommit(func(add *action.Add) {
+						right = append(right, new(*add))
+						add.PartitionValues = map[string]*string{key: new("a")}
+					})
+					s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{id + 2, new("b")}}))
+				}
+				if checkpointed {
+					s.checkpoint(func(*action.Add) {})
+				}
+				refused := func(_ any, err error) {
+					t.Helper()
+					if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("under the key %q", key)) {
+						t.Errorf("got %v", err)
+					}
+				}
+				refused(s.Count(t.Context(), deltaskip.Where("shop IS NULL")))
+				refused(s.Delete(t.Context(), "shop IS NULL"))
+				refused(s.Update(t.Context(), "id = 1", deltaskip.Set(struct{ ID int64 }{5})))
+				rows := records.Batches([]shopSale{{ID: 7}}, nil)
+				refused(s.Overwrite(t.Context(), deltaskip.OverwriteOptions{Where: "shop IS NULL"}, rows))
+				result, err := s.Compact(t.Context(), deltaskip.CompactOptions{})
+				if err != nil || result.FilesRemoved != 2 {
+					t.Errorf("only the other partition is to be compacted: %+v, %v", result, err)
+				}
+
+				txn, _, err := s.BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
+				s.must(nil, err)
+				txn.Actions = []deltaskip.Action{right[0], right[1]}
+				s.must(s.Commit(t.Context(), txn))
+				s.expect("true", "0:a 1:a 2:b 3:b")
+			})
+		}
+	}
+}
+
 func TestForgottenPartitionValueIsRejected(t *testing.T) {
 	s := newShopTable(t, nil)
 	s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{1, new("a")}}))
