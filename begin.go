@@ -111,7 +111,9 @@ func onlyContinuesBatches(txn *Transaction) bool {
 
 // Validate returns the error with which [Table.Commit] would reject a transaction before its first attempt. It writes
 // nothing, and doesn't look for conflicts.
-func (t *Table) Validate(ctx context.Context, txn *Transaction) error {
+func (t *Table) Validate(ctx context.Context, txn *Transaction) (err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return t.submit(ctx, txn, func(txn *Transaction) error { return t.state.Validate(ctx, txn) })
 }
 

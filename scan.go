@@ -126,12 +126,15 @@ func (t *Table) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[arrow.Reco
 			}
 			return q.AfterVersion(version)
 		}
-		t.feed().Read(ctx, tracked)(yield)
+		ctx, explain := t.track(ctx)
+		yieldExplained(t.feed().Read(ctx, tracked), explain, yield)
 	}
 }
 
 // ChangesSchema returns the schema of the batches of [Table.Changes], for callers that need it even if there are none.
-func (t *Table) ChangesSchema(ctx context.Context, q ChangeQuery) (*arrow.Schema, error) {
+func (t *Table) ChangesSchema(ctx context.Context, q ChangeQuery) (_ *arrow.Schema, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
 	return t.feed().Schema(ctx, q)
 }
 
@@ -149,5 +152,21 @@ func (t *Table) feed() feed.Table {
 // History yields the commits that the log still has, from the newest to the oldest, as Spark's DESCRIBE HISTORY does.
 // It reads only a few commits ahead of the loop. Iteration stops at the first error.
 func (t *Table) History(ctx context.Context) iter.Seq2[HistoryEntry, error] {
-	return t.log.History(ctx)
+	return func(yield func(HistoryEntry, error) bool) {
+		ctx, explain := t.track(ctx)
+		yieldExplained(t.log.History(ctx), explain, yield)
+	}
+}
+
+// yieldExplained runs an iteration that stops at its first error. explain is from [Table.track].
+func yieldExplained[T any](all iter.Seq2[T, error], explain func(*error), yield func(T, error) bool) {
+	defer explain(new(error)) // ends the call
+	for value, err := range all {
+		if err != nil {
+			explain(&err)
+		}
+		if !yield(value, err) {
+			return
+		}
+	}
 }

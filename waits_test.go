@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,7 +35,7 @@ type waitingService struct {
 	silent       atomic.Pointer[string] // requests whose names contain this text get no response
 	rejects      atomic.Bool            // the store is too busy for commits
 	silentWrites atomic.Bool            // commits get no response
-	serial       atomic.Int64
+	serial       *atomic.Int64
 	table        *Table
 	collector    *Collector
 	committer    *conflict.GroupCommitter
@@ -65,7 +67,7 @@ func (s *waitingService) fault(c storetest.Call) storetest.Fault {
 		part := s.silent.Load()
 		if part != nil && strings.Contains(c.Name, *part) || isCommit && s.silentWrites.Load() {
 			<-ctx.Done()
-			return ctx.Err()
+			return context.Cause(ctx) // as net/http does
 		}
 		if isCommit && s.rejects.Load() {
 			return logstore.ErrNotWritten
@@ -75,12 +77,9 @@ func (s *waitingService) fault(c storetest.Call) storetest.Fault {
 }
 
 func newWaitingService(t *testing.T, properties map[string]string) *waitingService {
-	s := &waitingService{mem: &storetest.Mem{}}
-	store := storetest.Faulty(s.mem, s.fault)
-	o := Options{NoChecksums: true, NoMaintenance: true}
-	o.Commit.Observer = conflict.Log(slog.New(slog.NewTextHandler(&s.logged, nil)))
+	s := &waitingService{mem: &storetest.Mem{}, serial: &atomic.Int64{}}
 	var err error
-	s.table, err = CreateFor[waitingRow](t.Context(), store, Definition{Keys: []string{"ID"}}, o)
+	s.table, err = CreateFor[waitingRow](t.Context(), s.store(), Definition{Keys: []string{"ID"}}, s.options())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +92,34 @@ func newWaitingService(t *testing.T, properties map[string]string) *waitingServi
 	if _, err := s.table.SetProperties(t.Context(), properties); len(properties) > 0 && err != nil {
 		t.Fatal(err)
 	}
-	if s.committer, err = conflict.OpenCommitter(t.Context(), store, o.Commit); err != nil {
+	s.start(t)
+	return s
+}
+
+// replica returns another process on the same table.
+func (s *waitingService) replica(t *testing.T) *waitingService {
+	other := &waitingService{mem: s.mem, serial: s.serial}
+	var err error
+	if other.table, err = Open(t.Context(), other.store(), other.options()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(other.table.Close)
+	other.start(t)
+	return other
+}
+
+func (s *waitingService) store() Store { return storetest.Faulty(s.mem, s.fault) }
+
+func (s *waitingService) options() Options {
+	o := Options{NoChecksums: true, NoMaintenance: true}
+	o.Commit.Observer = conflict.Log(slog.New(slog.NewTextHandler(&s.logged, nil)))
+	return o
+}
+
+// start sets up all that the service has beside its table.
+func (s *waitingService) start(t *testing.T) {
+	var err error
+	if s.committer, err = conflict.OpenCommitter(t.Context(), s.store(), s.options().Commit); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.committer.Close)
@@ -105,7 +131,6 @@ func newWaitingService(t *testing.T, properties map[string]string) *waitingServi
 	s.collector = &Collector{Table: s.table, MaxDelay: time.Millisecond}
 	s.joiner = &conflict.Joiner[int, int]{Committer: s.committer}
 	s.joiner.Build = func(ctx context.Context, _ []int) (*Transaction, error) { return s.begin(ctx) }
-	return s
 }
 
 // begin returns a transaction of the committer that appends a file.
@@ -313,18 +338,17 @@ func TestWaitForCheckpointsIsNamed(t *testing.T) {
 	}
 }
 
-func TestCanceledWaitMatchesItsCauseAndIsLogged(t *testing.T) {
+func TestCanceledWaitIsLogged(t *testing.T) {
 	for _, route := range []string{"Append", "Upsert", "Committer", "Joiner"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newWaitingService(t, nil)
 			s.pauseByOther(t, func() {
-				ofOtherCall := fmt.Errorf("another call: %w", ErrAlreadyCommitted)
 				ctx, cancel := context.WithCancelCause(t.Context())
-				time.AfterFunc(time.Second, func() { cancel(ofOtherCall) })
+				time.AfterFunc(time.Second, func() { cancel(ErrAlreadyCommitted) })
 				err := waitingCalls[route](ctx, s)
 				expectCause(t, err, context.Canceled, "the end of a pause")
-				if !errors.Is(err, ofOtherCall) || errors.Is(err, ErrAlreadyCommitted) {
-					t.Errorf("%s must match the cause, and nothing within it: %v", route, err)
+				if errors.Is(err, ErrAlreadyCommitted) {
+					t.Errorf("%s matches the error of another call: %v", route, err)
 				}
 			})
 			if logged := s.logged.String(); !strings.Contains(logged, "while waiting for the end of a pause") {
@@ -445,5 +469,162 @@ func TestConflictWithinATableNamesItsRead(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// otherCalls are the routes that read, and those that commit less often. All make a request.
+var otherCalls = map[string]func(context.Context, *waitingService) error{
+	"Open": func(ctx context.Context, s *waitingService) error {
+		return failureOf(Open(ctx, s.table.Store(), Options{}))
+	},
+	"OpenCommitter": func(ctx context.Context, s *waitingService) error {
+		return failureOf(conflict.OpenCommitter(ctx, s.table.Store(), conflict.GroupOptions{}))
+	},
+	"OpenIndex": func(ctx context.Context, s *waitingService) error {
+		return failureOf(conflict.OpenIndex(ctx, s.table.log, conflict.IndexOptions{}))
+	},
+	"Refresh": func(ctx context.Context, s *waitingService) error { return s.table.Refresh(ctx) },
+	"Scan":    func(ctx context.Context, s *waitingService) error { return lastError(s.table.Scan(ctx, Query{})) },
+	"Count": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Count(ctx, Where("N = 0")))
+	},
+	"History": func(ctx context.Context, s *waitingService) error { return lastError(s.table.History(ctx)) },
+	"Changes": func(ctx context.Context, s *waitingService) error {
+		return lastError(s.table.Changes(ctx, ChangeQuery{From: 1}))
+	},
+	"ChangesSchema": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.ChangesSchema(ctx, ChangeQuery{From: 1}))
+	},
+	"Restore": func(ctx context.Context, s *waitingService) error {
+		return failureOf(s.table.Restore(ctx, RestoreOptions{Version: new(int64(1))}))
+	},
+	"AddColumnWith": func(ctx context.Context, s *waitingService) error {
+		column := arrow.Field{Name: "m", Type: arrow.PrimitiveTypes.Int64, Nullable: true}
+		return failureOf(s.table.AddColumnWith(ctx, column, "1"))
+	},
+}
+
+func lastError[T any](all iter.Seq2[T, error]) (last error) {
+	for _, err := range all {
+		last = err
+	}
+	return last
+}
+
+// In an errgroup, the cause of a context is the error of another call. A store on net/http returns that cause.
+func TestCallDoesNotMatchTheCauseOfItsContext(t *testing.T) {
+	routes := maps.Clone(otherCalls)
+	maps.Copy(routes, waitingCalls)
+	delete(routes, "Collector") // it ignores cancellation
+	for route, call := range routes {
+		for _, cause := range []error{ErrAlreadyCommitted, ErrConflict, logstore.ErrNotFound} {
+			t.Run(route, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newWaitingService(t, nil)
+					s.silent.Store(new(""))
+					ctx, cancel := context.WithCancelCause(t.Context())
+					time.AfterFunc(time.Second, func() { cancel(cause) })
+					err := call(ctx, s)
+					expectCause(t, err, context.Canceled, "the store (")
+					if errors.Is(err, cause) {
+						t.Errorf("the error matches %q: %v", cause, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestOtherCallsNameASilentStore(t *testing.T) {
+	for route, call := range otherCalls {
+		t.Run(route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newWaitingService(t, nil)
+				s.silent.Store(new(""))
+				var calls sync.WaitGroup
+				for range 20 {
+					calls.Go(func() {
+						ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+						defer cancel()
+						expectCause(t, call(ctx, s), context.DeadlineExceeded, "the store (")
+					})
+				}
+				calls.Wait()
+			})
+		})
+	}
+}
+
+// Busy replicas take turns, or offer their transactions for shared versions. Some calls have too little time for that.
+func TestWaitsAmongReplicasAreNamed(t *testing.T) {
+	for _, c := range []struct{ busy, route, shares, want string }{
+		{"Upsert", "Transact", "false", "its turn (several busy processes"},
+		{"Append", "Append", "true", "its turn (it was offered"},
+		{"Joiner", "Joiner", "true", "its turn (it was offered"},
+	} {
+		t.Run(c.route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				first := newWaitingService(t, map[string]string{conflict.SharedVersionsProperty: c.shares})
+				var failures lockedText
+				var calls sync.WaitGroup
+				end := time.Now().Add(8 * time.Second)
+				call := func(s *waitingService, route string, limit time.Duration) {
+					for time.Now().Before(end) {
+						ctx, cancel := context.WithTimeout(t.Context(), limit)
+						if err := waitingCalls[route](ctx, s); err != nil {
+							expectCause(t, err, context.DeadlineExceeded, "")
+							fmt.Fprintln(&failures, err)
+						}
+						cancel()
+					}
+				}
+				for range 4 {
+					s := first.replica(t)
+					for range 2 {
+						calls.Go(func() { call(s, c.busy, time.Minute) })
+					}
+					calls.Go(func() { call(s, c.route, 150*time.Millisecond) })
+				}
+				calls.Wait()
+				if text := failures.String(); !strings.Contains(text, c.want) {
+					t.Errorf("no call has waited for %s:\n%s", c.want, text)
+				}
+			})
+		})
+	}
+}
+
+func TestWaitForReservedRowsIsNamed(t *testing.T) {
+	for _, route := range []string{"Upsert", "Update", "Transact"} {
+		t.Run(route, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newWaitingService(t, nil)
+				slow := func(tx *Tx) error {
+					if _, err := tx.Count(t.Context(), Where("ID = 1")); err != nil {
+						return err
+					}
+					time.Sleep(10 * time.Second)
+					rows := []waitingRow{{ID: 1, N: -1}}
+					return failureOf(UpsertRowsIn(t.Context(), tx, UpsertOptions{Keys: []string{"ID"}}, rows))
+				}
+				var calls sync.WaitGroup
+				defer calls.Wait()
+				calls.Go(func() {
+					if _, err := s.table.Transact(t.Context(), slow); err != nil {
+						t.Error(err)
+					}
+				})
+				for range 60 { // until the function has lost so often that it reserves its row
+					time.Sleep(time.Second)
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					_, err := UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: s.serial.Add(1)}}, "ID")
+					cancel()
+					if err != nil {
+						break
+					}
+				}
+				s.expectWait(t, route, "its turn (another call of this process needs the same rows)")
+			})
+		})
 	}
 }

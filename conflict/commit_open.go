@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 	"github.com/deltaskip/deltaskip/internal/engine/opening"
@@ -25,7 +26,7 @@ import (
 // use [OpenIndex] and [NewGroupCommitter].
 //
 // The committer writes no checkpoints, and a table without them gets slow to open. The example shows how to add them.
-func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*GroupCommitter, error) {
+func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (_ *GroupCommitter, err error) {
 	if store == nil {
 		return nil, errors.New("conflict: a committer needs a store: pass one from logstore.OpenLocal or cloud.Open")
 	}
@@ -33,6 +34,8 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (*
 	o.RowLevel = true
 	o.ShareVersions = true
 	log := deltalog.Open(store, deltalog.Options{})
+	ctx, explain := track(ctx, hedge.Requests(log.Guarded()))
+	defer explain(&err)
 	connect := func() (_ *GroupCommitter, err error) {
 		defer host.Recover(&err)
 		return NewGroupCommitter(ctx, log, o)

@@ -61,6 +61,8 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
+	ctx, explain := track(ctx, hedge.Requests(log.Guarded()))
+	defer explain(&err)
 	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files}
 	x.hazards = &logOps.State(log).Hazards
 	x.head, err = log.Head(ctx)

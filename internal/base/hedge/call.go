@@ -125,7 +125,7 @@ func (c *call[T]) await(ctx context.Context, delay time.Duration) (value T, err 
 		case r := <-c.results:
 			if ends, err := c.take(r); ends {
 				winner = &r.attempt
-				return r.value, err
+				return r.value, c.withoutCause(ctx, err)
 			}
 			c.dropResult(r)
 		case <-done:
@@ -189,6 +189,22 @@ func (c *call[T]) grace(ctx context.Context) time.Duration {
 		return min(rest, afterDeadline)
 	}
 	return rest
+}
+
+// withoutCause replaces an error that wraps the cause of ctx, as those of net/http do. In an errgroup, that cause is
+// the error of another call. What it says about a file or a commit is not true of this request.
+func (c *call[T]) withoutCause(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	cause := context.Cause(ctx)
+	switch {
+	case cause == nil || cause == ctx.Err() || !errors.Is(err, cause):
+		return err
+	case errors.Is(err, logstore.ErrNotWritten) && !errors.Is(cause, logstore.ErrNotWritten):
+		return fmt.Errorf("%s: %w: %w", c.Request, ctx.Err(), logstore.ErrNotWritten)
+	}
+	return c.abandoned(ctx.Err())
 }
 
 // abandoned returns the error of a call that ends while a copy is open.

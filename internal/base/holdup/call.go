@@ -26,24 +26,21 @@ func Track(ctx context.Context, store *Record) (context.Context, *Call) {
 func (c *Call) End() { c.outer.End() }
 
 // Explain adds to an error what the call was waiting for, if the end of the call's context has caused the error.
-// The result also matches that context's cause. Other errors stay as they are.
+// Other errors stay as they are.
 func (c *Call) Explain(err error) error {
-	ctx := c.record.call
-	if err == nil || ctx.Err() == nil {
+	if err == nil {
+		return nil
+	}
+	end := c.record.call.Err()
+	_, isExplained := errors.AsType[*explained](err)
+	if end == nil || !errors.Is(err, end) || isExplained {
 		return err
 	}
-	cause := context.Cause(ctx)
-	if !errors.Is(err, ctx.Err()) && !errors.Is(err, cause) {
+	cause := c.cause()
+	if cause.Kind == 0 {
 		return err
 	}
-	e := &explained{err: err, ctx: ctx}
-	if inner, ok := errors.AsType[*explained](err); !ok || inner.waitedFor == "" {
-		e.waitedFor = c.cause().Text
-	}
-	if e.waitedFor == "" && errors.Is(err, ctx.Err()) && errors.Is(err, cause) {
-		return err
-	}
-	return e
+	return &explained{err: err, waitedFor: cause.Text}
 }
 
 func (c *Call) cause() Cause {
@@ -60,22 +57,9 @@ func (c *Call) cause() Cause {
 // An explained error is that of a call whose context has ended.
 type explained struct {
 	err       error
-	ctx       context.Context
-	waitedFor string // empty if it is unknown, or if err says it
+	waitedFor string
 }
 
-func (e *explained) Error() string {
-	if e.waitedFor == "" {
-		return e.err.Error()
-	}
-	return e.err.Error() + ", while waiting for " + e.waitedFor
-}
+func (e *explained) Error() string { return e.err.Error() + ", while waiting for " + e.waitedFor }
 
 func (e *explained) Unwrap() error { return e.err }
-
-// Is matches the context's cause, but nothing that the cause wraps. In an errgroup, the cause is the error of another
-// call, and what that says about its commit is not true of this one.
-func (e *explained) Is(target error) bool {
-	cause := context.Cause(e.ctx)
-	return target == e.ctx.Err() || errors.Is(cause, target) && errors.Is(target, cause)
-}

@@ -25,14 +25,14 @@ func (f finding) dominates(wait time.Duration) bool {
 // A search collects the causes in a record, and in the records that it is behind.
 type search struct {
 	now     time.Time
-	visited []*Record // work may wait for itself, for a limited time
-	best    finding   // of the highest kind, and then the longest
-	request finding   // the longest
+	visited map[*Record]bool // work may wait for itself, for a limited time
+	best    finding          // of the highest kind, and then the longest
+	request finding          // the longest
 }
 
 // find returns the cause of the work's waits, or none. It ignores waits that were cut before a time.
 func (r *Record) find(since time.Time) finding {
-	s := search{now: time.Now()}
+	s := search{now: time.Now(), visited: map[*Record]bool{}}
 	s.visit(r, since)
 	if s.request.dominates(s.best.lasted()) {
 		return s.request
@@ -41,10 +41,10 @@ func (r *Record) find(since time.Time) finding {
 }
 
 func (s *search) visit(r *Record, since time.Time) {
-	if r == nil || slices.Contains(s.visited, r) {
+	if r == nil || s.visited[r] {
 		return
 	}
-	s.visited = append(s.visited, r)
+	s.visited[r] = true
 	r.mu.Lock()
 	open := slices.Clone(r.open)
 	cut := r.cut
