@@ -128,13 +128,19 @@ func (c *compactor) partitionKey(add *action.Add) string {
 	return live.PartitionKey(datacolumn.WithNulls(c.schema, add.PartitionValues))
 }
 
-// hasOddPartition reports whether a file has no partition values, or has a key that is no partition column's. The
-// committer would reject its copy, which must not stop the work on other files. A purge can't skip a file, so it fails.
+// hasOddPartition reports whether a file has no partition values, has a key that is no partition column's, or lacks the
+// value of a NOT NULL column. The committer would reject its copy, which must not stop the work on other files. A purge
+// can't skip a file, so it fails.
 func (c *compactor) hasOddPartition(add *action.Add) bool {
 	if c.o.Purge && deletedRows(add) > 0 {
 		return false
 	}
-	return len(datacolumn.WithNulls(c.schema, add.PartitionValues)) != len(c.schema.PartitionColumns)
+	values := datacolumn.WithNulls(c.schema, add.PartitionValues)
+	violates := func(name string) bool {
+		column, err := c.schema.Lookup(name)
+		return err == nil && !column.Nullable && values[column.Physical[0]] == nil
+	}
+	return len(values) != len(c.schema.PartitionColumns) || slices.ContainsFunc(c.schema.PartitionColumns, violates)
 }
 
 // partitionValues undoes [live.PartitionKey]. A map takes ten times the memory of its key, so partitions keep none.

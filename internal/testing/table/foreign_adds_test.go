@@ -260,6 +260,28 @@ func TestMisspelledPartitionKeyIsNoNull(t *testing.T) {
 	}
 }
 
+func TestCompactionSkipsFilesThatLackARequiredPartitionValue(t *testing.T) {
+	type sale struct {
+		ID   int64  `delta:"id"`
+		Shop string `delta:"shop"`
+	}
+	s := &shopTable{T: t, store: &storetest.Mem{}}
+	var err error
+	d := deltaskip.Definition{PartitionBy: []string{"shop"}}
+	s.Table, err = deltaskip.CreateFor[sale](t.Context(), s.store, d, shopOptions)
+	s.must(nil, err)
+	t.Cleanup(func() { s.Close() })
+	for id := range int64(2) {
+		s.must(deltaskip.AppendRows(t.Context(), s.Table, []sale{{id, "a"}}))
+		s.editCommit(func(add *action.Add) { clear(add.PartitionValues) })
+		s.must(deltaskip.AppendRows(t.Context(), s.Table, []sale{{id + 2, "b"}}))
+	}
+	if result, err := s.Compact(t.Context(), deltaskip.CompactOptions{}); err != nil || result.FilesRemoved != 2 {
+		t.Errorf("only the other partition is to be compacted: %+v, %v", result, err)
+	}
+	s.expect("true", "0: 1: 2:b 3:b")
+}
+
 func TestForgottenPartitionValueIsRejected(t *testing.T) {
 	s := newShopTable(t, nil)
 	s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{1, new("a")}}))
