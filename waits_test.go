@@ -628,3 +628,24 @@ func TestWaitForReservedRowsIsNamed(t *testing.T) {
 		})
 	}
 }
+
+func TestConflictOverARemovedFileNamesItsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newWaitingService(t, nil)
+		txn, files, err := s.table.BeginWhere(t.Context(), Read{SQL: "ID = 1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		txn.Actions = []Action{files[0].Remove()}
+		if _, err := s.table.Delete(t.Context(), "ID > 0"); err != nil {
+			t.Fatal(err)
+		}
+		_, err = s.table.Commit(t.Context(), txn)
+		if !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "chosen by read 0 (ID = 1)") {
+			t.Errorf("got %v", err)
+		}
+		if logged := s.logged.String(); !strings.Contains(logged, `predicate="ID = 1"`) {
+			t.Errorf("the log lacks the read:\n%s", logged)
+		}
+	})
+}

@@ -333,6 +333,7 @@ func (c *Checker) checkRemovedFiles(ctx context.Context, t *candidate, w *winner
 		if read, ok := t.read.files[path]; ok {
 			conflict := t.removedConflict(w, ConcurrentDeleteRead, FileRemoved, r, read.PartitionValues)
 			conflict.Note = f.note
+			conflict.nameOnlyRead(t.txn.Reads)
 			// Rows can't lift the conflict over a file that the loser itself removes, marks or adds again. The loser is
 			// about to write rows of the file again, whether they match its reads or not: both sides would keep them.
 			if c.o.RemovedRows && t.read.adds.get(path) == nil && t.read.removes.get(path) == nil {

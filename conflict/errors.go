@@ -148,7 +148,7 @@ type Conflict struct {
 
 	Path      string // the winner's file, as spelled in its commit
 	Partition string // the partition of that file, such as "[p=1]"; empty on an unpartitioned table
-	Read      int    // index of the read that may have missed the file; -1 if no read is the cause
+	Read      int    // index of the read that chose the file or may have missed it; -1 if none is known
 	Predicate string // the predicate of that read, as SQL; a long one is abridged
 	Conjunct  string // the conjunct of the predicate that causes the conflict, if it is not the whole predicate
 	Ranges    string // known value ranges of the file's columns, as text for people
@@ -263,7 +263,7 @@ func (c *Conflict) What() string {
 				c.where(table), c.Path, c.Rows, c.readPart(" of"))
 		}
 		return fmt.Sprintf("a file that this transaction read was deleted from %s by a concurrent update: %s%s.",
-			c.where(table), c.Path, c.readPart(""))
+			c.where(table), c.Path, c.readPart(", chosen by"))
 	case ConcurrentDeleteDelete:
 		return fmt.Sprintf("a file that this transaction deletes was deleted from %s by a concurrent update: %s.",
 			c.where(table), c.Path)

@@ -58,6 +58,14 @@ func (c *Conflict) nameRead(index int, read Read) {
 	c.Predicate = read.brief()
 }
 
+// nameOnlyRead is nameRead for a conflict over a file that was read. If there are several reads, it names none, because
+// only the file's rows would show the right one.
+func (c *Conflict) nameOnlyRead(reads []Read) {
+	if len(reads) == 1 {
+		c.nameRead(0, reads[0])
+	}
+}
+
 // needsBounds reports whether the statistics program needs more of a column than where it is NULL.
 func (p *probe) needsBounds(c *schema.Column) bool {
 	return slices.ContainsFunc(p.stats.Layout().Demands, func(d colstats.Demand) bool {

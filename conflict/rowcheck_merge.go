@@ -155,9 +155,7 @@ func growth(before, after *deletionvector.Vector, ofWinner bool) (*deletionvecto
 func (r *rowCheck) sameRows(f *changedFile, overlap deletionvector.Overlap) *Conflict {
 	c := r.t.removedConflict(r.w, ConcurrentDeleteRead, SameRows, f.remove, nil)
 	c.Rows = overlap.String()
-	if reads := r.t.txn.Reads; len(reads) == 1 { // of several, only the rows themselves would show the right one
-		c.nameRead(0, reads[0])
-	}
+	c.nameOnlyRead(r.t.txn.Reads)
 	return c
 }
 
