@@ -231,7 +231,7 @@ func textOf[G fmt.Stringer](groups []G) string {
 // planOf returns the plan for some files of one partition, without a table. Its groups have their sources.
 func (c *compactor) planOf(adds ...*action.Add) []*group {
 	c.part = cmp.Or(c.part, &part{})
-	c.schema = cmp.Or(c.schema, &schema.Table{PartitionColumns: []string{"p"}})
+	c.schema = cmp.Or(c.schema, &schema.Table{})
 	c.excluded = &exclusions{}
 	c.mostFiles = commitFiles(nil)
 	c.census = &census{limit: censusBytes(nil)}

@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // An add in two groups, or in one of another partition, would give wrong rows.
@@ -14,7 +15,7 @@ func TestEachAddIsOneSourceInItsOwnPartition(t *testing.T) {
 	l := newBareLog(t, 1, unordered, target)
 	plain, moved := l.newFile("a", 1), l.newFile("a", 1)
 	marked := l.marked(plain, 0)
-	c := &compactor{o: Options{TargetBytes: target}}
+	c := &compactor{o: Options{TargetBytes: target}, schema: &schema.Table{PartitionColumns: []string{"p"}}}
 	groups := c.planOf(plain, marked, moved, moved)
 	if len(groups) != 1 || groups[0].Files != 3 {
 		t.Fatalf("got %s", textOf(groups))
