@@ -29,12 +29,16 @@ type difference struct {
 }
 
 // fileCounts counts files by their paths and deletion vectors, whatever the spelling. It keeps only their hashes.
-type fileCounts map[uint64]int32
+type fileCounts map[fileHash]int32
 
-var fileSeed = maphash.MakeSeed()
+// A fileHash has 128 bits, because a collision among millions of files would restore wrong rows.
+type fileHash [2]uint64
 
-func countKey(a *Add) uint64 {
-	return maphash.Comparable(fileSeed, action.Key{Path: action.CanonicalPath(a.Path), DV: a.Key().DV})
+var fileSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
+func countKey(a *Add) fileHash {
+	key := action.Key{Path: action.CanonicalPath(a.Path), DV: a.Key().DV}
+	return fileHash{maphash.Comparable(fileSeeds[0], key), maphash.Comparable(fileSeeds[1], key)}
 }
 
 // take reports whether a file is counted, and then counts it once less.
