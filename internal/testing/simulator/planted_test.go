@@ -183,15 +183,15 @@ var bugsOfBundles = []bug{
 	},
 	{
 		name: "bundle: rows that others added are ignored", file: "internal/table/change/bundle_check.go",
-		old: "return d.firstOf(&d.come, conflict.ConcurrentAppend, reads)", new: "return nil",
+		old: "d.gone.Touches(reads...) || d.come.Touches(reads...)", new: "d.gone.Touches(reads...)",
 	},
 	{
 		name: "bundle: rows that others deleted are ignored", file: "internal/table/change/bundle_check.go",
-		old: "conflict.ConcurrentDeleteRead, reads); c != nil {", new: "conflict.ConcurrentDeleteRead, reads); false {",
+		old: "d.gone.Touches(reads...) || d.come.Touches(reads...)", new: "d.come.Touches(reads...)",
 	},
 	{
 		name: "bundle: a rerun is used again after a lost commit", file: "internal/table/change/bundle.go",
-		old: "t.lose(ctx, rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion))", new: "t.now = valid",
+		old: "t.lose(ctx, t.conflictWithVersion(b.snapshot.Txn.ReadVersion, &overlay.Overlay{}))", new: "t.now = valid",
 	},
 	{
 		name: "bundle: the commit has only the reads of writes", file: "internal/table/change/bundle.go",
