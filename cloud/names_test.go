@@ -56,7 +56,7 @@ func TestMissingSettings(t *testing.T) {
 		"azblob://raw/t":                          "storage_account=NAME",
 		"abfss://raw@corp.dfs.core.windows.net/t": "AZURE_STORAGE_ACCOUNT=corp",
 		"hdfs:///t":                               "host",
-		"hdfs://nn/t?token=x":                     "unknown parameter",
+		"hdfs://nn/t?color=x":                     "unknown parameter",
 		"hdfs://nn/t?namenodes=a:1,ftp://b":       "HOST:PORT",
 	} {
 		s, err := Open(t.Context(), table)
