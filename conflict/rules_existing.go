@@ -83,7 +83,7 @@ func (t *candidate) checkReplacement(removed *action.Remove, add *action.Add) er
 }
 
 // keepNullPartitions completes the adds of existing files whose old adds lack a partition value, which means NULL.
-// Only the log can tell that from a caller who has left out a value, so other adds stay as they are, and are rejected.
+// A caller may also have forgotten a value. So if the old add has the value, the new add stays incomplete, and fails.
 func (c *Checker) keepNullPartitions(ctx context.Context, t *candidate, w writer) error {
 	p, err := c.partitioningOf(t.metadata)
 	if err != nil || len(p.columns) == 0 || t.txn.ReadVersion < 0 {

@@ -52,7 +52,7 @@ func (b *builder) expectLargeValues(e *event) {
 	}
 }
 
-// columnsNamed returns the table's spellings of some names, without those that it lacks.
+// columnsNamed returns some names as the table spells them. It leaves out a name that is no column.
 func (b *builder) columnsNamed(names []string) (columns []string) {
 	for _, name := range names {
 		if i := indexOf(b.columns, name); i >= 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/deltaskip/deltaskip"
 )
 
-// A new snapshot replaces the rows that the source still has. Unless it prunes, the table keeps those that the source
-// deleted while the connector wasn't reading. The table stops only if it has such rows.
+// A new snapshot replaces the rows that the source still has. The source may have deleted other rows while the
+// connector wasn't reading. Without pruning, these stay in the table. The table stops only if it has such rows.
 //
 // With one partition, the sink knows them when the last row of the snapshot arrives. With several, it knows them when
 // all partitions have caught up with that row. Without positions, or in a shared table, it never does, and only warns.

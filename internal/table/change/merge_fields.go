@@ -12,7 +12,7 @@ import (
 // With Partial, a row also inherits the fields that its structs lack. A struct that the batch sets to NULL inherits
 // nothing. Lists and maps are replaced as a whole, because an element has no predecessor from which it could inherit.
 
-// splitGaps divides the gaps among some fields into those that a row can inherit, and those in lists and maps.
+// splitGaps returns the gaps that a row can inherit. The rest are in lists and maps.
 func splitGaps(gaps []gap, fields fieldList) (kept, rest []gap) {
 	for _, g := range gaps {
 		inner, isStruct := fields.Field(g.position).Type.(*arrow.StructType)
