@@ -31,15 +31,20 @@ func OnlyText(e predicate.Expr) *predicate.Literal {
 	return findText(e, func(string) bool { return true })
 }
 
+// findText returns the first chosen text of an expression that uses no column.
 func findText(e predicate.Expr, chosen func(string) bool) *predicate.Literal {
 	if usesColumn(e) {
 		return nil
 	}
+	return firstText(e, chosen)
+}
+
+func firstText(e predicate.Expr, chosen func(string) bool) *predicate.Literal {
 	if l, ok := e.(*predicate.Literal); ok && l.Type().Kind == schema.String && chosen(l.Value.S) {
 		return l
 	}
 	for _, child := range e.Children() {
-		if l := findText(child, chosen); l != nil {
+		if l := firstText(child, chosen); l != nil {
 			return l
 		}
 	}
