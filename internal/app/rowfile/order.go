@@ -91,7 +91,7 @@ func (o *Order) read(text string) meaning {
 	if m, ok := o.readTime(text); ok {
 		return m
 	}
-	if timeWithWeekday.MatchString(text) {
+	if timeWithWords.MatchString(text) {
 		return meaning{kind: localDate}
 	}
 	switch k := o.values.classify(text); k {
@@ -103,24 +103,40 @@ func (o *Order) read(text string) meaning {
 	return meaning{kind: freeText}
 }
 
-// timeWithWeekday matches the times of mail and HTTP, which are not read.
-var timeWithWeekday = regexp.MustCompile(`^(?i:mon|tue|wed|thu|fri|sat|sun)\pL*,? .*\d:\d\d`)
+// timeWithWords matches times that are not read, and whose words hide their order.
+var timeWithWords = regexp.MustCompile(`(?i)^(?:` +
+	`(?:mon|tue|wed|thu|fri|sat|sun)\pL*,? .*\d:\d\d|` + // mail and HTTP
+	`(?:\d+[-/. ]+)?` + monthName + `[-/, ]+\d|` + // Feb 2026, and the logs of Unix and web servers
+	`\d\d?[:\d.]*\pZ?[ap]\.?m\b)`)
 
 // countsAgainstText reports whether two texts first differ in a number that gives them the other order, as in v9 and
-// v10. Texts of one width are codes, whose digits are no numbers.
+// v10, or in PostgreSQL's positions 0/FF and 0/A00. Texts of one width are codes, whose digits are no numbers.
 func countsAgainstText(a, b string) bool {
 	if len(a) == len(b) {
 		return false
 	}
-	start := 0 // of the digits in which they differ
-	for i := 0; i < min(len(a), len(b)) && a[i] == b[i]; i++ {
-		if a[i]-'0' > 9 {
-			start = i + 1
-		}
+	const decimal = "0123456789"
+	hasDigits := strings.ContainsAny(a, decimal) && strings.ContainsAny(b, decimal) // unlike words such as add and be
+	textOrder := strings.Compare(a, b)
+	return hasDigits && (compareCounts(a, b, decimal) == -textOrder ||
+		compareCounts(a, b, decimal+"abcdefABCDEF") == -textOrder)
+}
+
+// compareCounts compares the runs of some digits in which two texts first differ. It returns 0 if a text has none.
+func compareCounts(a, b, digits string) int {
+	shared := 0
+	for shared < min(len(a), len(b)) && a[shared] == b[shared] {
+		shared++
 	}
-	first, _ := cutDigits(a[start:])
-	second, _ := cutDigits(b[start:])
-	return first != "" && second != "" && compareNumbers(first, second) == strings.Compare(b, a)
+	start := len(strings.TrimRight(a[:shared], digits))
+	first := strings.TrimSuffix(a[start:], strings.TrimLeft(a[start:], digits))
+	second := strings.TrimSuffix(b[start:], strings.TrimLeft(b[start:], digits))
+	if first == "" || second == "" {
+		return 0
+	}
+	first = strings.TrimLeft(first, "0")
+	second = strings.TrimLeft(second, "0")
+	return cmp.Or(cmp.Compare(len(first), len(second)), strings.Compare(first, second))
 }
 
 // isIdentifier reports whether the first word of a text has both letters and digits, as in most UUIDs and hashes. No

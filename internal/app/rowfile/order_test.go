@@ -20,6 +20,7 @@ func TestOrderGoesByMeaning(t *testing.T) {
 		{"2026-01-31 10:00:00 GMT", "2026-01-31 10:00:00.5 GMT"},
 		{"1,000", "2,000"}, {"0f", "10"}, {"12e4", "1300"}, {"apple", "fig"}, {"none", "some"},
 		{"v1", "v10"}, {"a10", "a9f"}, {"v1-rc", "v2"}, {"Monday", "Sun Valley"},
+		{"add", "be"}, {"0/9", "0/A0"}, {"v01-rc", "v2"}, {"1.0-alpha", "1.0-beta"},
 		{"0194b7c2-1f00-7000-8000-000000000009", "0194b7c2-1f01-7000-8000-000000000001"},
 	} {
 		less, err := order.Compare(pair[0], pair[1])
@@ -48,6 +49,8 @@ func TestOrderRefusesWhatItDoubts(t *testing.T) {
 		{"2026-10-25 02:50:00 CEST", "2026-10-25 02:10:00 CET", ""},
 		{"v9", "v10", ""}, {"9:00", "10:00", ""}, {"1.19.0", "1.100.0", ""}, {"0/9A", "0/16B", ""},
 		{"Tue, 03 Feb 2026 10:00:00 GMT", "Fri, 06 Feb 2026 10:00:00 GMT", ""},
+		{"0/FF", "0/A00", ""}, {"0xff", "0x100", ""}, {"09:00 AM", "01:00 PM", ""}, {"Jan 2026", "Feb 2026", ""},
+		{"Jan 31 10:00:00", "Feb  1 10:00:00", ""}, {"31/Jan/2026:10:00:00 +0000", "01/Feb/2026:10:00:00 +0000", ""},
 	} {
 		_, err := order.Compare(c.a, c.b)
 		if err == nil || !strings.Contains(err.Error(), c.advice) || !strings.Contains(err.Error(), "--schema") {
