@@ -12,8 +12,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"golang.org/x/text/encoding"
 
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/schema"
@@ -255,9 +254,7 @@ func (b *JSONBuilder) Infer(r io.Reader) error {
 
 // read adds all lines. It calls flush to empty the builder, and stops if flush returns false.
 func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
-	const bufferBytes = 64 << 10
-	from = bufio.NewReaderSize(from, bufferBytes) // the decoder's own reads are small
-	r := bufio.NewReaderSize(transform.NewReader(from, unicode.BOMOverride(transform.Nop)), bufferBytes)
+	r := bufio.NewReaderSize(rowbuild.ToUTF8(from, encoding.Nop), 64<<10)
 	var long []byte // a line that is longer than the buffer
 	for end := false; !end; {
 		line, err := r.ReadSlice('\n')

@@ -193,6 +193,7 @@ func TestLines(t *testing.T) {
 		{in: "null", want: "!line 1 is not a JSON object"},
 		{in: "\xff\xfe{\x00}\x00\n\x00", want: `{"a":null}`},
 		{in: "\xfe\xff\x00{\x00}", want: `{"a":null}`},
+		{in: "\xfe\xff\x00{\x00\"\xd8\x3d\x00\"", want: "!line 1: the text is cut off inside a character"},
 		{in: "{\x00}\x00", want: "!line 1 is not a JSON object in UTF-8"},
 		{in: "\ufeff{\"a\":\"\xff\"}", want: "!UTF-8"},
 		{in: long + "\r\n", want: long, o: JSONOptions{MaxLineBytes: len(long)}},

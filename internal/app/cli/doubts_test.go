@@ -142,6 +142,29 @@ func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
 	s.run("append one --create in/site=oslo/a.csv", exitDone, "1 row")
 }
 
+func TestDecodersReplaceNoCharacter(t *testing.T) {
+	const little, big = "\xff\xfea\x00\n\x00x\x00", "\xfe\xff\x00a\x00\n\x00x"
+	s := newSandbox(t, map[string]string{"a.csv": "a\nx\ufffd\n"})
+	s.quietly("append t a.csv --create")
+	for _, c := range []struct{ text, flags string }{
+		{little + "y", ""},
+		{little + "\x3d\xd8", ""},
+		{big + "\xd8\x3d\xde", ""},
+		{little + "\xfd\xff\x3d\xd8y\x00\n\x00", ""},
+		{"a\nx\x82", "--encoding shift_jis"},
+		{"a\n\u00c1\n", "--encoding windows-1252"},
+		{`{"a":"` + "\x82\x22}\n", "--encoding shift_jis"},
+	} {
+		s.write("bad", []byte(c.text))
+		s.run("append t bad "+c.flags, exitError, "cut off inside a character", "--encoding")
+	}
+	s.write("little.csv", []byte(little+"\xfd\xff\x3d\xd8\x00\xde"))
+	s.write("big.csv", []byte(big+"\xff\xfd"))
+	s.write("chinese.csv", []byte("a\nx\x84\x31\xa4\x37"))
+	s.run("append t little.csv big.csv chinese.csv --encoding gb18030", exitDone)
+	s.has("a x\ufffd x\ufffd x\ufffd x\ufffd\U0001f600")
+}
+
 func TestFailedQueriesLeaveAllAnswers(t *testing.T) {
 	s := newSandbox(t, map[string]string{
 		"a.csv": "id\n1\n",

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"os"
@@ -14,10 +15,9 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 
 // A Source is a file or a pipe with rows.
@@ -48,9 +48,6 @@ type content struct {
 	whole *io.SectionReader // the same bytes; nil for a pipe
 }
 
-// buffered saves system calls, because the decoder of text asks for only 4 KiB at a time.
-func buffered(r io.Reader) *bufio.Reader { return bufio.NewReaderSize(r, 64<<10) }
-
 // headBytes is how much of an input decides its format.
 const headBytes = 512
 
@@ -80,7 +77,8 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	case len(head) == 0:
 		return errEmpty
 	}
-	text, _, _ := transform.Bytes(in.toUTF8(), head) // these decoders replace what they can't read
+	from := cmp.Or(in.o.Encoding, encoding.Nop)
+	text, _ := io.ReadAll(rowbuild.ToUTF8(bytes.NewReader(head), from)) // the head may end inside a character
 	text = bytes.TrimSpace(text)
 	format := cmp.Or(in.o.Format, in.Format)
 	if format == "" {
@@ -120,13 +118,13 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	o.Allocator = mem
 	if format == JSONL {
 		d := &jsonDecoder{reading: pass, name: in.Name, o: &o, isArray: begins(text, "[")}
-		d.in = transform.NewReader(c.Reader, in.toUTF8())
+		d.in = rowbuild.ToUTF8(c.Reader, from)
 		if d.isArray {
 			d.in = newArrayReader(d.in, o.MaxLineBytes)
 		}
 		return cutOff(use(d))
 	}
-	d := newCSVDecoder(pass, transform.NewReader(c.Reader, in.toUTF8()), in.Name, &o)
+	d := newCSVDecoder(pass, rowbuild.ToUTF8(c.Reader, from), in.Name, &o)
 	if !pass.isPipe {
 		d.readAgain = func(use func(*csvDecoder) error) error { return in.readCSVQuietly(ctx, use) }
 	}
@@ -145,10 +143,13 @@ func (in *input) readCSVQuietly(ctx context.Context, use func(*csvDecoder) error
 
 var errEmpty = errors.New("it is empty: the program that wrote it may have failed")
 
-// cutOff explains the error for input that ends too early.
+// cutOff explains the errors for input that may end too early.
 func cutOff(err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) {
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("it is cut off: the program that wrote it may have failed")
+	case errors.Is(err, rowbuild.ErrEncoding):
+		return fmt.Errorf("%w: get the file again, or check --encoding", rowbuild.ErrEncoding)
 	}
 	return err
 }
@@ -157,7 +158,7 @@ func cutOff(err error) error {
 func (in *input) open(ctx context.Context, keep bool) (c content, done func(), err error) {
 	if in.spool != nil {
 		at := &watched{ctx: ctx, ReaderAt: in.spool, progress: in.o.Progress}
-		return content{Reader: buffered(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
+		return content{Reader: bufio.NewReader(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
 	}
 	source, err := in.Open(ctx)
 	if err != nil {
@@ -172,7 +173,7 @@ func (in *input) open(ctx context.Context, keep bool) (c content, done func(), e
 	}
 	if !keep {
 		pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
-		return content{Reader: buffered(pipe)}, done, nil
+		return content{Reader: bufio.NewReaderSize(pipe, chunkBytes)}, done, nil
 	}
 	if in.spool, err = newSpool(source); err != nil {
 		return c, nil, err
@@ -187,7 +188,7 @@ func fileContent(ctx context.Context, f *os.File, progress func(int)) (content, 
 	}
 	at := &watched{ctx: ctx, ReaderAt: f, progress: progress}
 	whole := io.NewSectionReader(at, 0, info.Size())
-	return content{buffered(whole), whole}, nil
+	return content{bufio.NewReader(whole), whole}, nil
 }
 
 // unpack decompresses gzip and zstd. The caller calls done.
@@ -218,11 +219,6 @@ const zstdMagicBytes = 4
 // isZstd reports whether a magic number is that of a frame of zstd. pzstd begins with a skippable one.
 func isZstd(magic []byte) bool {
 	return len(magic) == zstdMagicBytes && !errors.Is(new(zstd.Header).Decode(magic), zstd.ErrMagicMismatch)
-}
-
-// toUTF8 returns the decoder of the input's text. It removes a byte order mark.
-func (in *input) toUTF8() transform.Transformer {
-	return unicode.BOMOverride(cmp.Or(in.o.Encoding, encoding.Nop).NewDecoder())
 }
 
 // watched reports the progress of reading, and stops it when its context ends. It has one of the two readers.
