@@ -111,3 +111,14 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 	s.run("upsert t --key id fields.jsonl", exitDone) // as Spark writes NULL
 	s.run("read t --where 'id = 2' --format jsonl", exitDone, `"s":{"a":3,"b":null}`)
 }
+
+func TestIgnoreExtraSkipsFieldsInCSV(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl": `{"id":1,"s":{"a":1,"b":1}}`,
+		"new.csv":   "id,s\n" + `1,"{""a"":2,""c"":2}"` + "\n",
+	})
+	s.run("append t old.jsonl --create", exitDone)
+	s.run("upsert t --key id --partial new.csv", exitError, "s.c", "--ignore-extra")
+	s.run("upsert t --key id --partial new.csv --ignore-extra", exitDone)
+	s.has(`id,s 1,"{""a"":2,""b"":1}"`)
+}
