@@ -140,6 +140,23 @@ func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
 	s.run("append left"+both, exitDone, "2 rows")
 	s.run("append left --add-columns"+both, exitError, "column site")
 	s.run("append one --create in/site=oslo/a.csv", exitDone, "1 row")
+
+	const null = " in/site=__HIVE_DEFAULT_PARTITION__/a.csv"
+	s.write(null[1:], []byte("id\n3\n"))
+	s.run("append t"+null, exitDone, "1 row")
+	s.run("append new --create in/site=oslo/a.csv"+null, exitError, "column site")
+	s.run("append new --create"+null+" in/site=oslo/a.csv", exitError, "column site")
+}
+
+func TestJSONWithTheColumnOfADirectoryAboveIt(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id,site\n1,oslo\n"})
+	s.quietly("append t a.csv --create")
+	s.write("site=oslo/null.jsonl", []byte(`{"id":2,"site":null}`))
+	s.quietly("append t site=oslo/null.jsonl")
+	s.has("id,site 1,oslo 2,")
+	const severalBatches = 100_000
+	s.write("site=oslo/late.jsonl", []byte(strings.Repeat(`{"id":3}`+"\n", severalBatches)+`{"id":4,"Site":"oslo"}`))
+	s.run("append t site=oslo/late.jsonl --json", exitDone, `"rowsInserted":100001`)
 }
 
 func TestDecodersReplaceNoCharacter(t *testing.T) {

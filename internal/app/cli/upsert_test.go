@@ -84,10 +84,14 @@ func TestJSONGetsTheValuesOfItsFolders(t *testing.T) {
 	if err := os.MkdirAll("in/site=oslo", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s.write("in/site=oslo/a.jsonl", []byte(`{"id":1}`+"\n"+`{"id":2,"site":"rome"}`))
+	s.write("in/site=oslo/a.jsonl", []byte(`{"id":1}`+"\n"+`{"id":2,"site":"rome"}`+"\n"+`{"id":3}`))
 	s.run("append t in --format jsonl --create", exitDone)
-	s.run("upsert t in --format jsonl --key site,id", exitDone, "updated 2")
-	s.has("id,site 1,oslo 2,rome")
+	s.run("upsert t in --format jsonl --key site,id", exitDone, "updated 3")
+	s.has("id,site 1,oslo 2,rome 3,oslo")
+
+	s.write("in/site=oslo/a.jsonl", []byte(`{"id":1,"site":null}`)) // the file's own column, as in CSV and Parquet
+	s.run("upsert t in --format jsonl --key id", exitDone)
+	s.has("id,site 1, 2,rome 3,oslo")
 }
 
 func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
@@ -110,6 +114,33 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 	}
 	s.run("upsert t --key id fields.jsonl", exitDone) // as Spark writes NULL
 	s.run("read t --where 'id = 2' --format jsonl", exitDone, `"s":{"a":3,"b":null}`)
+}
+
+func TestAllFormatsSpellDeletesAlike(t *testing.T) {
+	for name, c := range map[string]struct{ schema, yes, no, other string }{
+		"numbers": {"gone tinyint", "1", "0", "2"},
+		"words":   {"gone string", `"yes"`, `"False"`, `"perhaps"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSandbox(t, map[string]string{
+				"old.csv": "id,name\n1,ann\n2,bo\n3,cy\n",
+				"good.jsonl": `{"id":1,"gone":` + c.yes + "}\n" + `{"id":2,"name":"bea","gone":` + c.no + "}\n" +
+					`{"id":3,"name":"cleo"}`,
+				"bad.jsonl": `{"id":1,"gone":` + c.other + "}",
+			})
+			for _, name := range []string{"good", "bad"} {
+				s.run("append "+name+" "+name+".jsonl --create --schema '"+c.schema+"'", exitDone)
+				s.run("read "+name+" -o "+name+".csv", exitDone)
+				s.run("read "+name+" -o "+name+".parquet", exitDone)
+			}
+			for _, format := range []string{"csv", "jsonl", "parquet"} {
+				s.run("overwrite t old.csv --create --yes", exitDone)
+				s.run("upsert t --key id --deleted gone bad."+format, exitError, "column gone", "true or false")
+				s.run("upsert t --key id --deleted gone --partial good."+format, exitDone, "updated 2, deleted 1")
+				s.has("id,name 2,bea 3,cleo")
+			}
+		})
+	}
 }
 
 func TestIgnoreExtraSkipsFieldsInCSV(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 
 // A dialect rewrites values as people write them into the forms that package records reads. It returns other text as it
@@ -47,11 +48,8 @@ func (d *dialect) rewriter(t arrow.DataType) func(string) (string, error) {
 }
 
 func truth(text string) (string, error) {
-	switch strings.ToLower(text) {
-	case "t", "yes", "y", "1":
-		return "true", nil
-	case "f", "no", "n", "0":
-		return "false", nil
+	if value, ok := rowbuild.Truth(text); ok {
+		return strconv.FormatBool(value), nil
 	}
 	return text, nil
 }

@@ -1,7 +1,6 @@
 package rowfile
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -173,15 +172,14 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 			fields = append(fields, field)
 			added = append(added, a)
 		}
+		if err := in.checkUnused(has, known.has, in.o); err != nil {
+			return err
+		}
 		for _, v := range in.Unused {
-			if has(v.Column) {
-				continue
+			if !has(v.Column) {
+				in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
+					"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
 			}
-			if _, isColumn := known.find(v.Column); isColumn && in.mustLoad(v) {
-				return v.unloaded()
-			}
-			in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
-				"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
 		}
 		arrays := slices.Concat(batch.Columns(), added)
 		whole := array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, batch.NumRows())
@@ -190,31 +188,37 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 	}
 }
 
-// unloaded is the error for a value that the rows should have, but that lies above the input.
-func (v FolderValue) unloaded() error {
-	return fmt.Errorf("the column %s is only in the names of directories: to load it, give the directory that "+
-		"contains them as FILE; to leave it out, add --ignore-extra", schema.QuoteName(v.Column))
+// checkUnused refuses to lose a value that only a directory above the source has. has reports whether the source has a
+// column, and needs whether the rows should have it.
+func (s *Source) checkUnused(has, needs func(column string) bool, o *Options) error {
+	for _, v := range s.Unused {
+		if v.Text != "" && needs(v.Column) && !has(v.Column) && !o.IgnoreExtra {
+			return fmt.Errorf("the column %s is only in the names of directories: to load it, give the directory "+
+				"that contains them as FILE; to leave it out, add --ignore-extra", schema.QuoteName(v.Column))
+		}
+	}
+	return nil
 }
-
-// mustLoad reports whether it would be a loss to leave out a value from above the input.
-func (in *input) mustLoad(v FolderValue) bool { return v.Text != "" && !in.o.IgnoreExtra }
 
 // CheckFolders refuses the columns that [Reader.Columns] has found if they lack one that only the directories above the
 // sources name. The rows need it if it is among wanted, or if new columns are welcome and its values differ.
 func (r *Reader) CheckFolders(found, wanted *arrow.Schema, addsColumns bool) error {
-	loaded := namesOf(found)
-	needed := namesOf(wanted)
-	seen := map[string]string{} // the text of each column
+	texts := map[string]string{} // the last one of each column
+	differs := map[string]bool{}
 	for _, in := range r.inputs {
 		for _, v := range in.Unused {
-			_, isLoaded := loaded.find(v.Column)
-			_, isNeeded := needed.find(v.Column)
-			other, isSeen := seen[v.Column]
-			differs := isSeen && other != v.Text
-			if !isLoaded && in.mustLoad(v) && (isNeeded || addsColumns && differs) {
-				return fmt.Errorf("%s: %w", in.Name, v.unloaded())
+			if other, ok := texts[v.Column]; ok && other != v.Text {
+				differs[v.Column] = true
 			}
-			seen[v.Column] = cmp.Or(other, v.Text)
+			texts[v.Column] = v.Text
+		}
+	}
+	has := namesOf(found).has
+	isWanted := namesOf(wanted).has
+	needs := func(column string) bool { return isWanted(column) || addsColumns && differs[column] }
+	for _, in := range r.inputs {
+		if err := in.checkUnused(has, needs, in.o); err != nil {
+			return fmt.Errorf("%s: %w", in.Name, err)
 		}
 	}
 	return nil

@@ -117,7 +117,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	defer mem.Close()
 	o.Allocator = mem
 	if format == JSONL {
-		d := &jsonDecoder{reading: pass, name: in.Name, o: &o, isArray: begins(text, "[")}
+		d := &jsonDecoder{reading: pass, source: &in.Source, o: &o, isArray: begins(text, "[")}
 		d.in = rowbuild.ToUTF8(c.Reader, from)
 		if d.isArray {
 			d.in = newArrayReader(d.in, o.MaxLineBytes)

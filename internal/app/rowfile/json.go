@@ -12,7 +12,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -20,7 +22,7 @@ import (
 // A jsonDecoder reads JSON lines.
 type jsonDecoder struct {
 	reading
-	name    string
+	source  *Source
 	in      io.Reader
 	isArray bool // the lines are the elements of an array
 	o       *Options
@@ -71,28 +73,50 @@ func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error
 	if d.o.Deleted != "" {
 		s = withoutExpressions(s, d.o.inAllRows)
 	}
-	if !d.o.IgnoreExtra {
-		return d.decodeFrom(d.in, s, emit)
-	}
-	keys := &keyFinder{keyCounter: keyCounter{counts: map[string]*int{}}, known: namesOf(s)}
+	known := namesOf(s)
+	// A batch has a column even if no line has it, so only the keys show what the source lacks.
+	keys := newKeyChecker(known, func(found names) error {
+		if d.o.IgnoreExtra && len(found.fields) == 0 {
+			return errNoColumns
+		}
+		return d.source.checkUnused(found.has, known.has, d.o)
+	})
 	if err := d.decodeFrom(io.TeeReader(d.in, keys), s, emit); err != nil {
 		return err
 	}
-	_, _ = keys.Write([]byte("\n")) // the last line may have no end
-	if !keys.found && len(keys.names) > 0 {
-		return errNoColumns
+	return keys.result()
+}
+
+// rowsOf returns the builder inside one of package records.
+var rowsOf = bridge.Of[func(*records.JSONBuilder) *rowbuild.Builder]()
+
+// newJSONBuilder is like [records.NewJSONBuilder]. Batches lack the columns that their lines leave to folders.
+func (o *Options) newJSONBuilder(
+	s *arrow.Schema, options records.JSONOptions, folders []FolderValue,
+) (*records.JSONBuilder, error) {
+	b, err := records.NewJSONBuilder(s, options)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	rows := rowsOf(b)
+	for _, c := range rows.Root.Children {
+		c.IsFlag = o.isFlag(c.Field)
+		if slices.ContainsFunc(folders, func(v FolderValue) bool { return key(v.Column) == key(c.Field.Name) }) {
+			rows.MakeOptional(c)
+		}
+	}
+	return b, nil
 }
 
 func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
 	o := d.o.records()
 	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
-	first, err := records.NewJSONBuilder(s, o)
+	newBuilder := func() (*records.JSONBuilder, error) { return d.o.newJSONBuilder(s, o, d.source.Folders) }
+	first, err := newBuilder()
 	if err != nil {
 		return err
 	}
-	builders := sync.Pool{New: func() any { b, _ := records.NewJSONBuilder(s, o); return b }} // it has succeeded once
+	builders := sync.Pool{New: func() any { b, _ := newBuilder(); return b }} // it has succeeded once
 	builders.Put(first)
 	var parse func(*block) part
 	parse = func(from *block) (p part) {
@@ -152,24 +176,6 @@ func addLines(b *records.JSONBuilder, from *block) error {
 	}
 }
 
-// A keyFinder looks at the JSON lines that are written to it until one has a known key.
-type keyFinder struct {
-	keyCounter
-	known names
-	found bool
-}
-
-// Write implements [io.Writer]. It never fails.
-func (k *keyFinder) Write(p []byte) (int, error) {
-	if k.found {
-		return len(p), nil
-	}
-	seen := len(k.names)
-	n, err := k.keyCounter.Write(p)
-	k.found = slices.ContainsFunc(k.names[seen:], func(name string) bool { _, ok := k.known.find(name); return ok })
-	return n, err
-}
-
 // jsonBuilder returns the one builder that infers the types of all JSON lines. With a builder for each source, the
 // types of the first would count as declared in the second, and would convert its values.
 func (c *columns) jsonBuilder() (_ *records.JSONBuilder, err error) {
@@ -189,7 +195,7 @@ func (c *columns) jsonBuilder() (_ *records.JSONBuilder, err error) {
 	}
 	o := c.o.records()
 	o.AddColumns = true
-	c.json, err = records.NewJSONBuilder(arrow.NewSchema(known, nil), o)
+	c.json, err = c.o.newJSONBuilder(arrow.NewSchema(known, nil), o, nil)
 	return c.json, err
 }
 
@@ -198,7 +204,7 @@ func (d *jsonDecoder) describe(c *columns) error {
 	if err != nil {
 		return err
 	}
-	keys := &keyCounter{source: d.name, counts: map[string]*int{}, uses: c.uses, deleted: []byte(d.o.Deleted)}
+	keys := &keyCounter{source: d.source.Name, counts: map[string]*int{}, uses: c.uses, deleted: []byte(d.o.Deleted)}
 	c.keys = append(c.keys, keys)
 	sizes := &sizeWatcher{builder: b, columns: c}
 	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {

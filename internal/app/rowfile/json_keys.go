@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -83,14 +84,14 @@ func (k *keyCounter) findMembers(line []byte) (isRow bool) {
 	return isRow
 }
 
-// deletes reports whether a member says that its row is a delete. A boolean column refuses all values but true, false
-// and null, so the first letter decides.
+// deletes reports whether a member says that its row is a delete. The column refuses all values but null and those of
+// [rowbuild.Truth], so the first character decides.
 func (k *keyCounter) deletes(m jsonMember) bool {
 	if !bytes.EqualFold(m.name, k.deleted) {
 		return false
 	}
 	first := jsonscan.At(bytes.TrimLeft(m.value, " \t\r\""), 0)
-	return first == 't' || first == 'T'
+	return strings.IndexByte("tTyY1", first) >= 0
 }
 
 func (k *keyCounter) countOf(name []byte) *int {
@@ -101,6 +102,47 @@ func (k *keyCounter) countOf(name []byte) *int {
 		k.counts[string(name)] = n
 	}
 	return n
+}
+
+// A keyChecker looks at the JSON lines that are written to it until their keys pass a check.
+type keyChecker struct {
+	keyCounter
+	known names
+	found names // the known columns that lines have had
+	check func(found names) error
+	err   error // of the last check
+}
+
+func newKeyChecker(known names, check func(found names) error) *keyChecker {
+	k := &keyChecker{known: known, found: namesOf(nil), check: check}
+	k.counts = map[string]*int{}
+	k.err = check(k.found)
+	return k
+}
+
+// Write implements [io.Writer]. It never fails.
+func (k *keyChecker) Write(p []byte) (int, error) {
+	if k.err == nil {
+		return len(p), nil
+	}
+	seen := len(k.names)
+	n, err := k.keyCounter.Write(p)
+	for _, name := range k.names[seen:] {
+		if f, ok := k.known.find(name); ok {
+			k.found.add(f)
+		}
+	}
+	k.err = k.check(k.found)
+	return n, err
+}
+
+// result returns the error of the check for all lines. Lines without any key pass.
+func (k *keyChecker) result() error {
+	_, _ = k.Write([]byte("\n")) // the last line may have no end
+	if len(k.names) == 0 {
+		return nil
+	}
+	return k.err
 }
 
 // compareKeys finds the columns that all rows of JSON have, once all sources have been seen. With SameKeys, any other

@@ -26,7 +26,8 @@ type Options struct {
 	IgnoreExtra bool
 	// Unchecked leaves NOT NULL and the lengths of strings to the table, because some rows may never be written.
 	Unchecked bool
-	// Deleted names the column that is true in rows that delete their key. Such a row may lack any column.
+	// Deleted names the column that is true in rows that delete their key. Such a row may lack any column. In all
+	// formats, the column takes the booleans of CSV, such as 1 and yes.
 	Deleted string
 	// SameKeys makes [Reader.Columns] refuse JSON lines in which only some of the other rows have a key.
 	SameKeys bool
@@ -156,13 +157,7 @@ func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
 				}
 				return ctx.Err()
 			}
-			err := in.read(ctx, r.keep, func(d decoder) error {
-				next := in.withFolders(s, emit)
-				if _, isJSON := d.(*jsonDecoder); isJSON {
-					next = in.fillingFromFolders(next)
-				}
-				return d.decode(s, next)
-			})
+			err := in.read(ctx, r.keep, func(d decoder) error { return d.decode(s, in.withFolders(s, emit)) })
 			if errors.Is(err, errStopped) {
 				return
 			}
@@ -206,12 +201,16 @@ type names struct {
 func namesOf(s *arrow.Schema) names {
 	n := names{index: map[string]int{}}
 	if s != nil {
-		n.fields = s.Fields()
-	}
-	for i, f := range n.fields {
-		n.index[key(f.Name)] = i
+		for _, f := range s.Fields() {
+			n.add(f)
+		}
 	}
 	return n
+}
+
+func (n *names) add(f arrow.Field) {
+	n.index[key(f.Name)] = len(n.fields)
+	n.fields = append(n.fields, f)
 }
 
 // key is equal for names that differ only in letter case, or in how accents are encoded.
@@ -222,6 +221,11 @@ func (n names) find(name string) (arrow.Field, bool) {
 		return n.fields[i], true
 	}
 	return arrow.Field{}, false
+}
+
+func (n names) has(name string) bool {
+	_, ok := n.find(name)
+	return ok
 }
 
 const extraAdvice = "add it with --add-columns, or skip it with --ignore-extra"
@@ -246,7 +250,7 @@ func (n names) emitKnown(batch arrow.RecordBatch, o *Options, emit func(arrow.Re
 		if !ok {
 			return ExtraColumn(f.Name)
 		}
-		a, err := forColumn(batch.Column(i), f, known.Type, o.Allocator)
+		a, err := o.forColumn(batch.Column(i), f, known)
 		if err != nil {
 			return fmt.Errorf("column %s: %w", f.Name, err)
 		}

@@ -9,10 +9,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 
 // Two of Arrow's types take their meaning from the column that they go to: null fits every column, and a UUID is bytes
-// or text.
+// or text. So do the numbers and strings that say which rows are deletes.
 
 const (
 	extensionKey  = "ARROW:extension:name"
@@ -21,15 +22,45 @@ const (
 )
 
 // forColumn returns the values of a field as the table's column takes them. The caller releases the result.
-func forColumn(a arrow.Array, f arrow.Field, column arrow.DataType, mem memory.Allocator) (arrow.Array, error) {
+func (o *Options) forColumn(a arrow.Array, f, column arrow.Field) (arrow.Array, error) {
 	switch {
 	case f.Type.ID() == arrow.NULL: // so that an upsert can join it with the values of other files
-		return array.MakeArrayOfNull(mem, column, a.Len()), nil
-	case column.ID() == arrow.STRING && isUUID(f):
-		return uuidTexts(a, mem)
+		return array.MakeArrayOfNull(o.Allocator, column.Type, a.Len()), nil
+	case column.Type.ID() == arrow.STRING && isUUID(f):
+		return uuidTexts(a, o.Allocator)
+	case o.isFlag(column) && f.Type.ID() != arrow.BOOL:
+		return flags(a, o.Allocator)
 	}
 	a.Retain()
 	return a, nil
+}
+
+// isFlag reports whether a column says which rows are deletes.
+func (o *Options) isFlag(column arrow.Field) bool {
+	return column.Type.ID() == arrow.BOOL && key(column.Name) == key(o.Deleted)
+}
+
+// flags returns values such as 1 and "yes" as booleans. The caller releases the result.
+func flags(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
+	plain, err := datacolumn.Plain(a, mem)
+	if err != nil {
+		return nil, err
+	}
+	defer plain.Release()
+	b := array.NewBooleanBuilder(mem)
+	defer b.Release()
+	for i := range plain.Len() {
+		if plain.IsNull(i) {
+			b.AppendNull()
+			continue
+		}
+		value, ok := rowbuild.Truth(plain.ValueStr(i))
+		if !ok {
+			return nil, fmt.Errorf("expected true or false, but found %.60q", plain.ValueStr(i))
+		}
+		b.Append(value)
+	}
+	return b.NewArray(), nil
 }
 
 func isUUID(f arrow.Field) bool {

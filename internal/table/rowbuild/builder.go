@@ -32,7 +32,7 @@ type Options struct {
 type Builder struct {
 	Options  Options
 	Root     *Column
-	computed []computedColumn
+	optional []optionalColumn
 	scratch  []byte // the last string that had escapes
 	lower    []byte // the last key in lower case
 
@@ -52,10 +52,15 @@ func NewBuilder(fields []*schema.Field, o Options) *Builder {
 	for _, c := range p.Root.Children {
 		c.setOutermost(c)
 		if m := c.Field.Metadata; m.FindKey("delta.generationExpression") >= 0 || m.FindKey("CURRENT_DEFAULT") >= 0 {
-			p.computed = append(p.computed, computedColumn{Column: c})
+			p.MakeOptional(c)
 		}
 	}
 	return p
+}
+
+// MakeOptional leaves a column out of the batches whose lines lack it.
+func (p *Builder) MakeOptional(c *Column) {
+	p.optional = append(p.optional, optionalColumn{Column: c})
 }
 
 // tryRow calls add, and takes back its values, columns and types if it fails.
@@ -83,7 +88,7 @@ func (p *Builder) Schema() *arrow.Schema {
 func (p *Builder) Flush(mem memory.Allocator) arrow.RecordBatch {
 	p.settle()
 	columns := p.Root.typed()
-	for _, c := range p.computed {
+	for _, c := range p.optional {
 		if c.absent && p.Root.Len > 0 {
 			columns = slices.DeleteFunc(columns, func(other *Column) bool { return other == c.Column })
 		}
@@ -98,8 +103,8 @@ func (p *Builder) Discard() {
 	p.Root.Truncate(0)
 }
 
-// A computedColumn is generated or has a default.
-type computedColumn struct {
+// An optionalColumn gets its values elsewhere if rows lack it, such as from its default.
+type optionalColumn struct {
 	*Column
 	absent bool // the rows of this batch lack it
 }

@@ -29,6 +29,7 @@ type Column struct {
 	Width       int         // bytes of a value; 0 for text and nested types
 	MaxLength   int         // characters of a string; 0 for no limit
 	Required    bool        // NULL is refused
+	IsFlag      bool        // a boolean takes all that [Truth] reads, also as a number
 	open        bool        // the type is inferred and no batch has it yet, so it may still change
 	inferred    bool        // the values have decided the type, so no value is converted to it
 	lostInteger int64       // an integer that was dropped while the type was open, and that a double would change; or 0

@@ -107,6 +107,8 @@ func (p *Builder) value(c *Column, s []byte, i int) (int, *Fault) {
 		return end, p.text(c, text)
 	case IsNumber(kind):
 		return end, c.AppendNumber(text)
+	case c.IsFlag:
+		return end, c.appendFlag(text)
 	case IsTime(kind) && p.Options.EpochUnit != 0:
 		return end, c.appendTime(text, &p.Options)
 	default:
@@ -237,7 +239,7 @@ func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
 		return i, f
 	})
 	if f == nil && c == p.Root {
-		f = p.leaveOutComputed()
+		f = p.leaveOutOptional()
 	}
 	for _, child := range c.required {
 		if f == nil && child.Len <= c.Len {
@@ -278,14 +280,14 @@ func appendLower(dst, text []byte) []byte {
 	return dst
 }
 
-// leaveOutComputed notes which computed columns the current row lacks. All rows of a batch must agree on that.
-func (p *Builder) leaveOutComputed() *Fault {
-	for i, c := range p.computed {
+// leaveOutOptional notes which optional columns the current row lacks. All rows of a batch must agree on that.
+func (p *Builder) leaveOutOptional() *Fault {
+	for i, c := range p.optional {
 		absent := c.Len <= p.Root.Len
 		if p.Root.Len > 0 && absent != c.absent {
 			return &Fault{Full: true}
 		}
-		p.computed[i].absent = absent
+		p.optional[i].absent = absent
 		if absent {
 			c.padTo(p.Root.Len + 1)
 		}

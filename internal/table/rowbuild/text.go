@@ -3,6 +3,7 @@ package rowbuild
 import (
 	"bytes"
 	"encoding/base64"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/schema"
@@ -69,6 +70,8 @@ func (p *Builder) text(c *Column, text []byte) *Fault {
 		}
 		c.Data = data
 		c.EndAt(len(data))
+	case c.IsFlag:
+		return c.appendFlag(text)
 	case kind == schema.Boolean && bytes.EqualFold(text, []byte("true")):
 		c.appendBits(1)
 	case kind == schema.Boolean && bytes.EqualFold(text, []byte("false")):
@@ -76,6 +79,26 @@ func (p *Builder) text(c *Column, text []byte) *Fault {
 	default:
 		return c.mismatch("the string " + Shown(text))
 	}
+	return nil
+}
+
+// Truth reads a boolean as people and databases write it.
+func Truth(text string) (value, ok bool) {
+	switch strings.ToLower(text) {
+	case "true", "t", "yes", "y", "1":
+		return true, true
+	case "false", "f", "no", "n", "0":
+		return false, true
+	}
+	return false, false
+}
+
+func (c *Column) appendFlag(text []byte) *Fault {
+	value, ok := Truth(View(text))
+	if !ok {
+		return c.mismatch(Shown(text))
+	}
+	c.AppendBoolean(value)
 	return nil
 }
 
