@@ -23,6 +23,7 @@ func TestCodesDoNotBecomeNumbers(t *testing.T) {
 		s.run(command+"in --format csv", exitError, `"0501"`, advice)
 	}
 	s.run("update t --where true --yes --verbatim --set id=007", exitUsage, "leading zeros")
+	s.run("update t --where true --yes --set id=09", exitUsage, "leading zeros")
 	s.has("id,v 501,007")
 
 	s.quietly("append t b.json " + advice)
@@ -112,6 +113,12 @@ func TestDoubtfulCSVCreatesNoTable(t *testing.T) {
 	s.run("upsert t years.csv --create --key code", exitError, "--verbatim")
 	s.run("overwrite t shifts.csv --create --yes", exitError, "at timestamp", "at string")
 	s.run("read t", exitError, "not a table")
+	s.write("markup.csv", []byte("id,text\n1,<b>bold</b>\n"))
+	s.quietly("append markup markup.csv --create")
+	s.write("parts.csv", []byte("PAR1,PAR2\n1,2\n"))
+	s.quietly("append parts parts.csv --create")
+	s.write("page.csv", []byte("<html><body>Not found\n"))
+	s.run("append t page.csv --create", exitError, "HTML")
 
 	s.run("append a bare.csv --create --no-header --schema 'name string, city string, n int'", exitDone, "2 rows")
 	s.run("append b years.csv --create --verbatim", exitDone, "`2020` bigint")
@@ -139,7 +146,8 @@ func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
 	s.run("append left --create --ignore-extra"+both, exitDone, "2 rows")
 	s.run("append left"+both, exitDone, "2 rows")
 	s.run("append left --add-columns"+both, exitError, "column site")
-	s.run("append one --create in/site=oslo/a.csv", exitDone, "1 row")
+	s.run("upsert left --key id --order-by id"+both, exitDone)
+	s.run("append one --create in/site=oslo/a.csv in/site=oslo/a.csv", exitDone, "2 rows")
 
 	const null = " in/site=__HIVE_DEFAULT_PARTITION__/a.csv"
 	s.write(null[1:], []byte("id\n3\n"))

@@ -31,6 +31,7 @@ func TestUpsertOrdersStringsByTheirMeaning(t *testing.T) {
 	const upsert = "upsert t --key id --order-by at "
 	s.run(upsert+"twice.jsonl --create", exitDone)
 	s.run(upsert+"old.jsonl --keep-newer", exitDone, "updated 0")
+	s.run(upsert+"old.jsonl --keep-newer --schema 'other string'", exitDone, "updated 0")
 	for _, flag := range []string{"", "--dry-run"} {
 		s.run(upsert+"mixed.jsonl --keep-newer "+flag, exitError,
 			`mixed.jsonl: row 2, key id = 1: column at has "10" and "soon"`, "--schema")
@@ -101,6 +102,10 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 		"harmless.jsonl": `{"id":1,"s":{"a":1,"b":1}}` + "\n" + `{"id":3,"s":{"a":3}}`,
 		"twice.jsonl":    `{"id":4,"at":1,"s":{"a":1,"b":1}}` + "\n" + `{"id":4,"at":2,"s":{"a":3}}`,
 		"before.jsonl":   `{"id":1,"n":1,"gone":true}` + "\n" + `{"id":2}`,
+		"apart.jsonl":    `{"id":5,"at":1,"s":{"a":1}}` + "\n" + `{"id":6,"at":1,"s":{"b":1}}`,
+		"first.jsonl":    `{"id":1,"s":{"b":1}}` + "\n" + `{"id":2,"s":{"a":2,"b":2}}`,
+		"erased.jsonl":   `{"id":1,"s":null}` + "\n" + `{"id":7,"s":{"a":1}}` + "\n" + `{"id":8,"s":{"b":1}}`,
+		"ones.jsonl":     `{"id":1,"n":1,"gone":0}` + "\n" + `{"id":2,"gone":0}`,
 		"n.jsonl":        `{"id":1,"n":5}`,
 		"id.jsonl":       `{"id":2}`,
 	})
@@ -110,8 +115,14 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 		s.run(upsert+"twice.jsonl --order-by at", exitError, "the field s.b", "id = 4")
 		s.run(upsert+"before.jsonl --deleted gone", exitError, `only 0 of 1 rows have the key "n"`)
 		s.run(upsert+"n.jsonl id.jsonl", exitError, `id.jsonl: only 0 of 1 rows have the key "n"`)
+		s.run(upsert+"n.jsonl id.jsonl --ignore-extra", exitError, `only 0 of 1 rows have the key "n"`)
+		s.run(upsert+"ones.jsonl --deleted gone", exitError, `only 1 of 2 rows have the key "n"`)
+		s.run(upsert+"first.jsonl", exitError, "the field s.a", "id = 1")
 		s.run(upsert+"harmless.jsonl", exitDone)
+		s.run(upsert+"apart.jsonl --order-by at", exitDone)
 	}
+	s.run("upsert t --key id --partial erased.jsonl", exitDone)
+	s.run("upsert new --key id --partial fields.jsonl --create", exitDone)
 	s.run("upsert t --key id fields.jsonl", exitDone) // as Spark writes NULL
 	s.run("read t --where 'id = 2' --format jsonl", exitDone, `"s":{"a":3,"b":null}`)
 }
@@ -152,4 +163,27 @@ func TestIgnoreExtraSkipsFieldsInCSV(t *testing.T) {
 	s.run("upsert t --key id --partial new.csv", exitError, "s.c", "--ignore-extra")
 	s.run("upsert t --key id --partial new.csv --ignore-extra", exitDone)
 	s.has(`id,s 1,"{""a"":2,""b"":1}"`)
+}
+
+func TestUpsertTakesNumbersOnlyForDeletes(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.jsonl":    `{"id":1,"on":true}`,
+		"number.jsonl": `{"id":1,"on":0,"gone":0}`,
+	})
+	s.run("append t old.jsonl --create", exitDone)
+	s.run("upsert t --key id --deleted gone number.jsonl", exitError, "column on", "true or false")
+}
+
+func TestDryRunOfAnUpsertHasTheRulesOfTheTable(t *testing.T) {
+	s := newSandbox(t, map[string]string{"old.csv": "a b,n\n1,1\n", "bad.csv": "a b,n\n2,-1\n"})
+	s.run("append t old.csv --create --property delta.appendOnly=true --property delta.columnMapping.mode=name",
+		exitDone)
+	s.run("alter t --add-constraint 'positive=n > 0'", exitDone)
+	s.run("upsert t --key 'a b' --dry-run bad.csv", exitError, "positive")
+	s.run("upsert t --key 'a b' --dry-run old.csv", exitError, "append")
+}
+
+func TestUpsertRefusesMapsWithNullKeys(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.jsonl": `{"id":1,"m":[[null,1]]}`})
+	s.run("upsert t --key id --create --schema 'm map<string,int>' a.jsonl", exitError, "line 1, column m")
 }
