@@ -198,7 +198,10 @@ var waitingCalls = map[string]func(context.Context, *waitingService) error{
 // expectWait makes several calls, so that most wait behind others, and checks what they say at their deadlines.
 func (s *waitingService) expectWait(t *testing.T, route, want string) {
 	var calls sync.WaitGroup
-	limits := []time.Duration{3000, 3000, 3010, 3030, 4500}
+	limits := []time.Duration{3000, 3000}
+	for limit := time.Duration(3010); limit < 4500; limit += 17 { // some end between two groups of a queue
+		limits = append(limits, limit)
+	}
 	if route == "Pause" { // further ones would wait for the first
 		limits = limits[:1]
 	}

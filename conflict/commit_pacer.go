@@ -60,8 +60,9 @@ func (p *pacer) causeOf(step pacing.Step) holdup.Cause {
 	return p.retrying
 }
 
+// endWait ends the last wait of the work. Its cause has also held up the calls that are next in line.
 func (p *pacer) endWait() {
-	p.waiting.End()
+	p.waiting.Abandon()
 	p.waiting = nil
 }
 

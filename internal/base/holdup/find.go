@@ -16,6 +16,16 @@ type finding struct {
 
 func (f finding) lasted() time.Duration { return f.to.Sub(f.from) }
 
+// extend adds the time of another finding of the same cause.
+func (f *finding) extend(other finding) {
+	if other.from.Before(f.from) {
+		f.from = other.from
+	}
+	if other.to.After(f.to) {
+		f.to = other.to
+	}
+}
+
 // dominates reports whether a request is the real cause of a wait that has lasted for some time. For example, a pause
 // may be long over while the listing that would show this gets no response.
 func (f finding) dominates(wait time.Duration) bool {
@@ -60,7 +70,10 @@ func (s *search) visit(r *Record, since time.Time) {
 }
 
 func (s *search) add(f finding) {
-	if f.Kind > s.best.Kind || f.Kind == s.best.Kind && f.lasted() > s.best.lasted() {
+	switch {
+	case f.Kind > Store && f.Cause == s.best.Cause: // a later wait confirms that the cause is still there
+		s.best.extend(f)
+	case f.Kind > s.best.Kind, f.Kind == s.best.Kind && f.lasted() > s.best.lasted():
 		s.best = f
 	}
 	if f.Kind == Store && f.lasted() > s.request.lasted() {

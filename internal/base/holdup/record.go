@@ -110,7 +110,7 @@ func (w *Wait) End() {
 	}
 }
 
-// Abandon ends a wait whose cause isn't over, whatever its context says.
+// Abandon ends a wait whose cause may last, whatever its context says.
 func (w *Wait) Abandon() {
 	if w != nil {
 		w.end(true)
