@@ -24,6 +24,8 @@ var patterns = []*regexp.Regexp{
 	regexp.MustCompile(`(://[^/:?\[\s]{2,}:)/\S*(@)`),
 	// A bucket has no port, and a secret key may begin with anything. filepath.Join leaves a single slash.
 	regexp.MustCompile(`(?i)(\b(?:s3[an]?|gs|azblob|abfss?|wasbs?):/+[^/:?\s]*:)\S*(@)`),
+	// Web servers take a token in place of the user.
+	regexp.MustCompile(`(?i)(\bhttps?://)[^/:?\s]*(@)`),
 	// The addresses of servers may be escaped, or lack their scheme.
 	regexp.MustCompile(`(?i)([?&](?:endpoint|lock_endpoint|namenodes)=)[^&\s]*(@|%40)`),
 	// A signature may have several parameters, so all that follow are secret, too.

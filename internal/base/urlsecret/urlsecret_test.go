@@ -9,7 +9,7 @@ import (
 var withSecrets = []string{
 	"s3://key:SECRET@lake/t", "s3a://key:12/SECRET@lake/t", "s3a://key:/SECRET@lake", "S3N://key:a?b#SECRET@lake",
 	"s3:/key:SECRET@lake/t", "s3://:SECRET@lake", "hdfs://user:SECRET@node:8020/t", "hdfs://user:1SECRET%zz@node/t",
-	"https://user:a@SECRET@host", "https://user:a/SECRET@host", "https://user:/SECRET@host",
+	"https://user:a@SECRET@host", "https://user:a/SECRET@host", "https://user:/SECRET@host", "https://SECRET@host/t",
 	"s3://lake/t?endpoint=http://user:SECRET@host", "s3://lake/t?endpoint=http%3A%2F%2Fuser%3ASECRET%40host",
 	"hdfs://service/t?namenodes=user:SECRET@node:9870",
 	"azblob://lake/t?sig=SECRET", "abfss://lake@account.dfs.core.windows.net/t?sv=1&SIG=SECRET&se=2",
