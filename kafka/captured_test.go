@@ -86,9 +86,8 @@ func TestCapturedLosses(t *testing.T) {
 		{"toast-real-array", "erased-values", "REPLICA IDENTITY FULL", []string{`{"id":1,"v":1}`}},
 		{"new-snapshot", "stale-rows", "--prune-by-snapshot", []string{`{"id":1,"v":0}`, `{"id":2,"v":0}`}},
 	} {
-		t.Run(c.file, func(t *testing.T) {
+		inBothFormats(t, c.file, func(t *testing.T, r *mirrorRig) {
 			messages, _ := readCapture(c.file)
-			r := newMirror(t, 1)
 			r.produce(messages...)
 			r.stopsAt(c.loss, c.text)
 			switch {

@@ -35,6 +35,7 @@ type rig struct {
 	producer *kgo.Client
 	table    *storetest.Mem // Config.Table without faults
 	letters  *storetest.Mem
+	convert  func(*kgo.Record) *kgo.Record // nil if messages are sent as they are
 }
 
 func newRig(t *testing.T, partitions int32) *rig {
@@ -85,6 +86,12 @@ func (r *rig) send(values ...string) {
 }
 
 func (r *rig) produce(messages ...*kgo.Record) {
+	if r.convert != nil {
+		messages = slices.Clone(messages)
+		for i, m := range messages {
+			messages[i] = r.convert(m)
+		}
+	}
 	check(r.producer.ProduceSync(r.t.Context(), messages...).FirstErr())
 }
 

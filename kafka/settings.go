@@ -3,7 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/kafka/internal/format"
 )
@@ -19,6 +19,13 @@ func (b *builder) checkSettings(ctx context.Context, e *event) error {
 		return err
 	}
 	return b.checkNulls(ctx, e)
+}
+
+// millisecondTypes are the logical types in which time.precision.mode=connect sends times.
+var millisecondTypes = []string{
+	"org.apache.kafka.connect.data.Timestamp",
+	"org.apache.kafka.connect.data.Time",
+	"time-millis", // the same in Avro
 }
 
 // checkSchema stops at an event without types, or with one that is too coarse for the database's values.
@@ -37,7 +44,7 @@ func (b *builder) checkSchema(ctx context.Context, e *event) error {
 		return nil
 	}
 	for _, f := range e.Schema.Fields {
-		if strings.HasPrefix(f.Meaning, "org.apache.kafka.connect.data.Time") { // or Timestamp
+		if slices.Contains(millisecondTypes, f.Meaning) {
 			return b.allowAt(ctx, e.message, doubt{
 				loss:   roundedTimes,
 				reason: fmt.Sprintf("the column %q comes in milliseconds, and loses smaller digits", f.Name),

@@ -143,6 +143,7 @@ func avroType(n *avro.SchemaNode) *dataType {
 	// Kafka Connect's converters record its own types in properties.
 	t.Parameters, _ = n.Props["connect.parameters"].(map[string]any)
 	t.Name, _ = n.Props["connect.name"].(string)
+	t.connectType, _ = n.Props["connect.type"].(string)
 	_, isKnown := logicals[t.Name]
 	switch {
 	case !hasValidLogicalType(n):
@@ -162,7 +163,8 @@ func avroType(n *avro.SchemaNode) *dataType {
 		for _, field := range n.Fields {
 			part := avroType(&field.Type)
 			part.Field = field.Name
-			part.Default, _ = json.Marshal(field.Default) // NaN fails, and then counts as no default
+			value, _ := forJSON(field.Default, nil)
+			part.Default, _ = json.Marshal(value) // a default that JSON can't hold counts as none
 			t.Fields = append(t.Fields, part)
 		}
 	case "array", "map":

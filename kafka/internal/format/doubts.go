@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -108,5 +109,6 @@ func (t *dataType) lacksPlaceholder() bool {
 	}
 	types := []string{"string", "bytes", "int32", "int", "int64", "long"}
 	names := []string{"", "io.debezium.data.Json", "io.debezium.data.Uuid", "io.debezium.time.Date"}
-	return !slices.Contains(types, t.Items.Type) || !slices.Contains(names, t.Items.Name)
+	itemType := cmp.Or(t.Items.connectType, t.Items.Type)
+	return !slices.Contains(types, itemType) || !slices.Contains(names, t.Items.Name)
 }

@@ -35,7 +35,8 @@ type dataType struct {
 	Items      *dataType   // of an array; after resolve, also the values of a map
 	Values     *dataType   // of a map
 
-	branches []*dataType // of an Avro union of several types. Its values are pairs: [position, value]
+	branches    []*dataType // of an Avro union of several types. Its values are pairs: [position, value]
+	connectType string      // such as "int16", if Avro has a wider Type in its place
 
 	// resolve sets these.
 	logical
