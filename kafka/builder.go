@@ -149,12 +149,22 @@ func (a *attempt) newBuilder(t topic) (*builder, error) {
 
 func (c *Config) jsonOptions() records.JSONOptions {
 	return records.JSONOptions{
+		CheckZeros:         c.checkZeros,
 		IgnoreUnknownNulls: true,
 		Zone:               time.UTC,
 		EpochUnit:          c.EpochUnit,
 		TruncateTimes:      c.TruncateTimes,
 		MaxLineBytes:       maxRowBytes,
 	}
+}
+
+// checkZeros decides whether a text such as "007" may become a number. It may be a code that differs from 7, and the
+// column may have numbers only because the first messages had no such code. So the user has to name the column.
+func (c *Config) checkZeros(column arrow.Field) error {
+	if c.Schema != nil && indexOf(c.Schema.Fields(), column.Name) >= 0 {
+		return nil
+	}
+	return errors.New("codes need a string column; if it is a number, name the column and its type in --schema")
 }
 
 // checkColumnName checks a name that no schema has declared. One odd key in plain JSON is no reason to turn on column

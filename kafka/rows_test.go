@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
-	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -259,6 +258,21 @@ func TestDeadLettersHaveMessageAndReason(t *testing.T) {
 	}
 }
 
+// The first messages have made a column of numbers, in which the code 007 would replace or delete the row of 7.
+func TestCodeDoesNotFitAColumnOfNumbers(t *testing.T) {
+	r := newRig(t, 1)
+	r.Keys = []string{"id"}
+	r.send(`{"id":7,"month":1}`, `{"id":"0","month":"2"}`, `{"id":"007","month":3}`)
+	r.produce(&kgo.Record{Key: []byte("007")})
+	r.send(`{"id":8,"month":"04"}`)
+	r.start().fails(kafka.ErrMisfit, "leading zeros")
+	r.DeadLetters = r.letters
+	r.Schema = columns("MONTH bigint")
+	r.drain()
+	expect(t, rowsOf(t, r.table), `{"id":7,"month":1}`, `{"id":0,"month":2}`, `{"id":8,"month":4}`)
+	expect(t, rowsOf(t, r.letters, "offset"), `{"offset":2}`, `{"offset":3}`)
+}
+
 func TestMisfitsBeforeTheFirstRow(t *testing.T) {
 	r := newRig(t, 1)
 	r.send("garbage")
@@ -342,8 +356,7 @@ func TestDebeziumWithoutKeysIsALogOfChanges(t *testing.T) {
 
 func TestDebeziumInAvroWithNewColumnAndRegistryOutage(t *testing.T) {
 	r := newRig(t, 1)
-	registry := srfake.New()
-	defer registry.Close()
+	registry := r.newRegistry()
 	var down atomic.Bool
 	registry.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 		if down.Load() {
@@ -352,10 +365,7 @@ func TestDebeziumInAvroWithNewColumnAndRegistryOutage(t *testing.T) {
 		}
 		return false
 	})
-	r.Registry = must(sr.NewClient(sr.URLs(registry.URL()), sr.HTTPClient(&http.Client{
-		Transport: &http.Transport{DisableKeepAlives: true}})))
 	r.Format, r.Keys, r.NewFields, r.DeadLetters = kafka.Debezium, []string{"id"}, kafka.Add, r.letters
-	type object = map[string]any
 	encode := func(id int, schema string, v object) []byte {
 		if subject := fmt.Sprint("subject", id); !registry.SubjectExists(subject) {
 			registry.SeedSchema(subject, 1, id, sr.Schema{Schema: schema})

@@ -40,7 +40,8 @@ func (s *settings) flags() *pflag.FlagSet {
 		"a directory or `URL` for messages that don't fit; without it, they stop the sink")
 
 	f.StringVar(&s.NewFields, "new-fields", "refuse", "refuse, add or ignore fields that the table lacks")
-	f.StringVar(&s.schema, "schema", "", "the `columns` of a new table, such as 'id bigint, at timestamp'")
+	f.StringVar(&s.schema, "schema", "", "the `columns` of a new table, such as 'id bigint, at timestamp'. "+
+		"In any table, only these columns read a text such as 007 as a number")
 	f.StringToStringVar(&s.Properties, "property", nil, "a property of a new table, as `NAME=VALUE`")
 	f.BoolVar(&s.KafkaColumns, "kafka-columns", false, "add kafka_partition, kafka_offset and kafka_timestamp")
 	f.StringVar(&s.DateFrom, "date-from", "", "partition by the date of this `field`, or of kafka_timestamp")
