@@ -1,7 +1,9 @@
 package kafka_test
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -53,6 +55,34 @@ func TestNotesOfAnEarlierRelease(t *testing.T) {
 	r.declare(field("v", "int64", meaning("time.MicroTime")))
 	r.change("c", `{"id":1,"v":1}`)
 	r.start().fails(kafka.ErrMisfit, "changed the type and unit")
+}
+
+// An earlier release has noted less about a snapshot, and nothing about keys and defaults.
+func TestSnapshotThatAnEarlierReleaseHasBegun(t *testing.T) {
+	for prunes, want := range map[bool][]string{false: ids(0, 5), true: ids(1, 5)} {
+		t.Run(fmt.Sprint("prunes=", prunes), func(t *testing.T) {
+			r := newMirror(t, 1)
+			r.PruneBySnapshot = prunes
+			r.change("c", `{"id":0}`)
+			rows := r.snapshot(ids(1, 4)...)
+			r.produce(rows[:2]...)
+			r.drain()
+
+			name := r.notesFiles()[0]
+			text, _, err := r.table.Get(t.Context(), name, 1<<20)
+			check(err)
+			text = regexp.MustCompile(`,"(hasOwnKey|whole)":true`).ReplaceAll(text, nil)
+			check(r.table.Delete(t.Context(), name))
+			check(r.table.PutIfAbsent(t.Context(), name, text))
+
+			r.produce(rows[2], r.event("c", `{"id":4}`))
+			r.drain()
+			r.equals(want)
+			if !prunes {
+				r.warned("take another one")
+			}
+		})
+	}
 }
 
 // Each column needs its own conversion.

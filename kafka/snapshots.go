@@ -19,7 +19,7 @@ type snapshotNote struct {
 	Start    stamp `json:"start"`              // none of its rows has a smaller position
 	Sent     int64 `json:"sent,omitempty"`     // when the connector sent one of them, in microseconds
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
-	HasFirst bool  `json:"hasFirst,omitempty"` // the sink has seen its first row
+	Whole    bool  `json:"whole,omitempty"`    // the table gets all its rows, and with their positions
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
 
 	Unchecked bool `json:"unchecked,omitempty"` // when it is complete, the sink has to look for stale rows
@@ -213,9 +213,6 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	// The snapshots of an idle database share their place in the log. But no row is sent before the first one.
 	beginsAgain := isFirst(marker) && (e.own.Log == "" || s.Sent > 0 && e.Sent > s.Sent)
 	isOther := s.Start == stamp{} || e.own.Log != s.Start.Log || beginsAgain
-	// A sink that joins a snapshot in its middle may find its first rows in the table, without positions.
-	isWhole := isFirst(marker) || isLast(marker) && (isOther || s.HasFirst)
-	prunes := b.config.PruneBySnapshot && !note.Several && isWhole
 	switch {
 	case isOther && e.own.before(s.Start):
 		return nil // another partition has got to a newer snapshot
@@ -225,15 +222,19 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	case e.own.before(s.Start):
 		s.Start = e.own
 	}
+	// If the sink joins a snapshot in its middle, or gets positions only then, the first rows look like stale ones.
+	isBeginning := isFirst(marker) || isOther && isLast(marker)
+	s.Whole = s.Whole || isBeginning && b.mirror.hasPositions
 	if err := b.checkStaleRows(ctx, e, s, isOther); err != nil {
 		return err
 	}
-	s.Prunes = s.Prunes || prunes
-	s.HasFirst = s.HasFirst || isFirst(marker)
+	if isFirst(marker) || isLast(marker) { // other rows may arrive after the pruning, and must not repeat it
+		s.Prunes = s.Prunes || s.Whole && b.config.PruneBySnapshot && !note.Several
+	}
 	s.Complete = s.Complete || isLast(marker)
 	if b.config.PruneBySnapshot && isLast(marker) && !s.Prunes {
-		b.warnOnce("the first row of the snapshot hasn't arrived. If it never does, the table keeps the rows that " +
-			"the snapshot lacks: take another one")
+		b.warnOnce("the first row of the snapshot hasn't arrived, or did before --prune-by-snapshot was set. Unless " +
+			"it still arrives, the table keeps the rows that the snapshot lacks: take another one")
 	}
 	return b.recordSource(ctx, note)
 }

@@ -12,18 +12,25 @@ import (
 // connector wasn't reading. Without pruning, these stay in the table. The table stops only if it has such rows.
 //
 // With one partition, the sink knows them when the last row of the snapshot arrives. With several, it knows them when
-// all partitions have caught up with that row. Without positions, or in a shared table, it never does, and only warns.
+// all partitions have caught up with that row. In a shared table, or unless all rows of the snapshot have arrived with
+// positions, it never does, and only warns.
 
 // nextRowTime is how long after the first row of a snapshot the second one may reach the brokers.
 const nextRowTime = time.Second
 
-const setPruning = "Set --prune-by-snapshot, unless the snapshot has a filter"
+const (
+	setPruning = "Set --prune-by-snapshot, unless the snapshot has a filter"
+
+	partOfSnapshot = "the sink has missed the beginning of a snapshot, so the table may keep rows that the source has " +
+		"deleted. Set --prune-by-snapshot, and take another one"
+)
 
 func staleRowsOf(s snapshotNote) doubt {
 	return doubt{
 		loss:   staleRows,
 		reason: "a new snapshot lacks rows of the table, so the table would keep rows that the source has deleted",
-		remedy: fmt.Sprintf("%s, or go on, and then run: deltaskip delete TABLE --where %q", setPruning, s.olderRows()),
+		remedy: fmt.Sprintf("Set --prune-by-snapshot, or go on, and then run: deltaskip delete TABLE --where %q. "+
+			"But if the snapshot has a filter, those rows may be right, so go on, and delete nothing", s.olderRows()),
 	}
 }
 
@@ -60,6 +67,8 @@ func (b *builder) checkStaleRows(ctx context.Context, e *event, s *snapshotNote,
 		b.warnOnce(begun + "Set --source-columns and --prune-by-snapshot, and take another one")
 	case !hasOnePartition:
 		b.warnOnce(begun + "If there are any at its end, the sink stops. " + setPruning)
+	case !s.Whole:
+		b.warnOnce(partOfSnapshot)
 	default:
 		if isEnd, err := b.endsSnapshot(ctx, e); !isEnd || err != nil {
 			return err
@@ -92,8 +101,12 @@ func (b *builder) checkCompleteSnapshot(ctx context.Context) error {
 		return err
 	}
 	s.Unchecked = false
-	s.Prunes = b.config.PruneBySnapshot && s.HasFirst
-	if rows > 0 && !s.Prunes {
+	s.Prunes = b.config.PruneBySnapshot && s.Whole
+	switch {
+	case rows == 0 || s.Prunes:
+	case !s.Whole:
+		b.warnOnce(partOfSnapshot)
+	default:
 		if err := b.allow(staleRowsOf(*s)); err != nil {
 			return err
 		}
