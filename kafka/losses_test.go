@@ -57,6 +57,11 @@ func withOldRow(m *kgo.Record, row string) *kgo.Record {
 	return edited(m, `"after":`, `"before":`+row+`,"after":`)
 }
 
+// withSourceField lets an event show whether the converter replaces nulls.
+func withSourceField(m *kgo.Record) *kgo.Record {
+	return edited(m, `"fields":[`, `"fields":[`+sourceField+`,`)
+}
+
 // unwrapped returns an event that is only its row.
 func (r *mirrorRig) unwrapped(row string) *kgo.Record {
 	return &kgo.Record{Value: withSchema(r.fields, []byte(row)), Headers: debeziumHeaders()}
@@ -126,6 +131,25 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 			stopped: []string{a}, accepted: []string{a, b},
 		},
 		{
+			name: "times of day in milliseconds", loss: "rounded-times", text: "time.precision.mode",
+			send: func(r *mirrorRig) {
+				r.change("c", a)
+				r.declare(field("v", "string"), field("at", "int32", `"name":"org.apache.kafka.connect.data.Time"`))
+				r.change("c", b)
+			},
+			stopped: []string{a}, accepted: []string{a, b},
+		},
+		{
+			name: "a float has its default", loss: "replaced-nulls", text: "replace.null.with.default=false",
+			send: func(r *mirrorRig) {
+				r.declare(field("v", "float", `"default":0.1`))
+				r.change("c", `{"id":1,"v":0.5}`)
+				r.drain()
+				r.produce(withSourceField(r.event("c", `{"id":2,"v":0.1}`)))
+			},
+			stopped: []string{`{"id":1,"v":0.5}`}, accepted: []string{`{"id":1,"v":0.5}`, `{"id":2,"v":0.1}`},
+		},
+		{
 			name: "the delete of a changed key is dropped", loss: "missed-deletes", text: "skipped.operations=none",
 			send: func(r *mirrorRig) {
 				r.change("c", a)
@@ -177,6 +201,14 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 				r.produce(r.event("c", `{"id":1,"v":[0.5]}`), r.event("u", null))
 			},
 			stopped: []string{`{"id":1,"v":[0.5]}`}, accepted: []string{null},
+		},
+		{
+			name: "an array of small integers", loss: "erased-values", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.declare(field("v", "array", `"items":{"type":"int16","optional":true}`))
+				r.produce(r.event("c", `{"id":1,"v":[5]}`), r.event("u", null))
+			},
+			stopped: []string{`{"id":1,"v":[5]}`}, accepted: []string{null},
 		},
 		{
 			name: "such an array under a new key", loss: "erased-values", text: "REPLICA IDENTITY FULL",
@@ -253,8 +285,7 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 			stopped: []string{a}, accepted: []string{a, b, `{"id":3,"v":"c"}`},
 		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := newMirror(t, 1)
+		inBothFormats(t, c.name, func(t *testing.T, r *mirrorRig) {
 			c.send(r)
 			r.stopsAt(c.loss, c.text)
 			expect(t, rowsOf(t, r.table, "id", "v"), c.stopped...)
@@ -291,7 +322,7 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.produce(r.snapshot(a, b)...)
 			r.drain()
 			m := edited(r.event("u", a), `"snapshot":"false"`, `"snapshot":null`)
-			r.produce(edited(m, `"fields":[`, `"fields":[`+sourceField+`,`))
+			r.produce(withSourceField(m))
 			return []string{a, b}
 		},
 		"a second snapshot has all rows": func(r *mirrorRig) []string {
@@ -314,6 +345,16 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			deletion, insert := r.moveRow(2, null)
 			r.produce(edited(deletion, `"before":{"id":2}`, `"before":`+first), insert)
 			return []string{null, `{"id":3,"v":null}`}
+		},
+		"an earlier process has had the old row of a changed key": func(r *mirrorRig) []string {
+			const old = `{"id":2,"v":[0.5]}`
+			r.declare(floats)
+			r.change("c", old)
+			deletion, insert := r.moveRow(2, null)
+			r.produce(edited(deletion, `"before":{"id":2}`, `"before":`+old), &kgo.Record{Key: deletion.Key})
+			r.drain()
+			r.produce(insert)
+			return []string{null}
 		},
 		"the source has the key 0": func(r *mirrorRig) []string {
 			r.declare(field("v", "string", required))
@@ -432,8 +473,7 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			return []string{null}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			r := newMirror(t, 1)
+		inBothFormats(t, name, func(t *testing.T, r *mirrorRig) {
 			rows := send(r)
 			r.drain()
 			expect(t, rowsOf(t, r.table, "id", "v"), rows...)
@@ -505,6 +545,65 @@ func TestHarmlessSnapshotInSeveralPartitions(t *testing.T) {
 	r.change("c", `{"id":12}`)
 	r.drain()
 	r.equals(ids(0, 13))
+}
+
+// The first rows of the snapshot have no positions, so they look like stale rows.
+func TestPositionsBeginInTheMiddleOfASnapshot(t *testing.T) {
+	for _, partitions := range []int32{1, 2} {
+		for _, prunes := range []bool{false, true} {
+			t.Run(fmt.Sprintf("partitions=%d/prunes=%t", partitions, prunes), func(t *testing.T) {
+				r := newMirror(t, partitions)
+				r.NewFields = kafka.Refuse
+				r.create(nil)
+				r.declare(field("v", "int32"))
+				rows := r.snapshot(ids(0, 4)...)
+				for id, m := range rows {
+					m.Partition = partitionOf(id) % partitions
+				}
+				r.produce(rows[:2]...)
+				r.drain()
+				r.SourceColumns = true
+				r.PruneBySnapshot = prunes
+				r.produce(rows[2:]...)
+				r.partition = rows[3].Partition
+				r.change("u", `{"id":3}`) // the commit of this change follows the pruning
+				r.drain()
+				r.equals(ids(0, 4))
+			})
+		}
+	}
+}
+
+// The row that the sink has missed looks stale, although the source has it.
+func TestSnapshotWithoutItsFirstRow(t *testing.T) {
+	for _, partitions := range []int32{1, 2} {
+		t.Run(fmt.Sprint("partitions=", partitions), func(t *testing.T) {
+			r := newMirror(t, partitions)
+			r.change("c", `{"id":1}`)
+			r.produce(r.snapshot(ids(1, 4)...)[1:]...)
+			s := r.start()
+			eventually(t, "the sink warns", func() bool { return s.ended() || r.log.has("missed the beginning") })
+			r.catchUp(s)
+			s.stop()
+			r.equals(ids(1, 4))
+		})
+	}
+}
+
+// With REPLICA IDENTITY FULL, the delete of a changed key shows that the NULL of its insert is real.
+func TestOldRowOfAChangedKeyInAnotherPartition(t *testing.T) {
+	const old, moved = `{"id":1,"v":[0.5]}`, `{"id":2,"v":null}`
+	r := newMirror(t, 2)
+	r.declare(floats)
+	r.change("c", old)
+	r.drain()
+	deletion, insert := r.moveRow(1, moved)
+	insert.Partition = 1
+	r.produce(insert)
+	r.start().fails(kafka.ErrLoss, "erased-values")
+	r.produce(edited(deletion, `"before":{"id":1}`, `"before":`+old))
+	r.drain()
+	r.equals([]string{moved})
 }
 
 func TestReplayEndsTheStopAtAMissingValue(t *testing.T) {

@@ -89,12 +89,49 @@ func (b *builder) checkMovedValues(ctx context.Context, e *event) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range b.columnsNamed(e.Blank) {
-		if value := string(old[name]); value != "" && value != "null" && value != "[]" {
-			return b.allowAt(ctx, e.message, erasedValue(name))
+	columns := b.columnsNamed(e.Blank)
+	erased := slices.IndexFunc(columns, func(name string) bool {
+		return !slices.Contains([]string{"", "null", "[]"}, string(old[name]))
+	})
+	if erased < 0 {
+		return nil
+	}
+	if isWhole, err := b.hasWholeDelete(ctx, e); isWhole || err != nil {
+		return err
+	}
+	return b.allowAt(ctx, e.message, erasedValue(columns[erased]))
+}
+
+// hasWholeDelete reports whether the topic has the delete that belongs to the insert of a moved row, with the values
+// of the old row. Another process may have read that delete, or its partition may lag.
+func (b *builder) hasWholeDelete(ctx context.Context, insert *event) (bool, error) {
+	if insert.own.Log == "" {
+		return false, nil // two moves between the same keys would look alike
+	}
+	offsets, err := b.offsetsSince(ctx, insert.trace.written)
+	if err != nil {
+		return false, err
+	}
+	ends, err := b.listEnds(ctx)
+	if err != nil {
+		return false, err
+	}
+	move := hashMove(insert.OldKey, insert.Key, insert.own)
+	latest := insert.message.Timestamp.Add(clockSlack)
+	for partition, first := range offsets {
+		for e, err := range b.reread(ctx, partition, first.Offset, ends[partition].Offset-1) {
+			if err != nil {
+				return false, err
+			}
+			if e.Op == "d" && hashMove(e.Key, e.NewKey, e.own) == move {
+				return b.decoder.HasOldValues(&e.Event), nil
+			}
+			if e.message.Timestamp.After(latest) {
+				break
+			}
 		}
 	}
-	return nil
+	return false, nil
 }
 
 func lacksValue(e *event) error {

@@ -14,7 +14,8 @@ import (
 )
 
 // The table doesn't record everything about the events that it has had, but the topic does. In rare cases, the sink
-// reads a part of the topic again: for forgotten deletes, for dead letters, and before a snapshot removes rows.
+// reads a part of the topic again: for deletes that it doesn't remember, for dead letters, and before a snapshot
+// removes rows.
 
 const (
 	// rereadTimeout is how long the brokers may take to send the next message.
