@@ -36,7 +36,7 @@ func erasedValue(column string) doubt {
 		loss: erasedValues,
 		reason: fmt.Sprintf("an update would erase the value of %q. Debezium has no placeholder for its type, so a "+
 			"large value that was left unchanged looks like NULL", column),
-		remedy: setFullIdentity + forSentMessages,
+		remedy: "If the source has really set it to NULL, go on. " + setFullIdentity + forSentMessages,
 	}
 }
 

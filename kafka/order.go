@@ -270,7 +270,8 @@ func (b *builder) checkPartition(ctx context.Context, e *event) error {
 			loss:   unorderedEvents,
 			reason: "keys are in other partitions than before, so an old event may overwrite a newer one",
 			remedy: "Set --source-columns to order events by their positions. If the table has newer events " +
-				"already, also take a new snapshot",
+				"already, also take a new snapshot. If the connector has a partitioner of its own, and no key has " +
+				"ever changed its partition, go on",
 		})
 	}
 	b.warnOnce("keys are in other partitions than before, and their older events arrive late. These may bring back " +

@@ -12,7 +12,8 @@ import (
 var replacedRow = doubt{
 	loss:   severalTables,
 	reason: "the topic has events of several source tables, and a new row would replace another one with the same key",
-	remedy: "Give each source table its own topic and a new table",
+	remedy: "Give each source table its own topic and a new table. If their keys are distinct, and the connector has " +
+		"only repeated a snapshot, no row is lost, so go on",
 }
 
 // followSource notes the source table, and whether there are others.

@@ -47,8 +47,8 @@ func (b *builder) checkTombstones(ctx context.Context) error {
 				reason: fmt.Sprintf("the sink was away for longer than the topic's delete.retention.ms, and "+
 					"compaction has removed messages of partition %d since, so the table may keep deleted rows",
 					partition),
-				remedy: "Raise delete.retention.ms for the future. Now, write a new table, or go on and take a new " +
-					"snapshot with --prune-by-snapshot",
+				remedy: "Raise delete.retention.ms for the future. If the source never deletes rows, go on. " +
+					"Otherwise, write a new table, or go on and take a new snapshot with --prune-by-snapshot",
 			})
 		}
 	}
