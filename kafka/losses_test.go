@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,6 +45,15 @@ func (r *mirrorRig) compact(tombstoneMillis string) {
 		{Name: "cleanup.policy", Value: new("compact")},
 		{Name: "delete.retention.ms", Value: new(tombstoneMillis)},
 	}, topic))
+}
+
+// compactNow compacts the topic, and returns the row of the event that it has to send first. The broker spares its last
+// batch, and chance decides which messages share one.
+func (r *mirrorRig) compactNow() string {
+	const row = `{"id":3,"v":"c"}`
+	r.change("c", row)
+	r.broker.Compact()
+	return row
 }
 
 // edited returns a message with a part of its value replaced.
@@ -101,6 +111,13 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 				r.change("c", null)
 				r.name = "returns"
 				r.produce(r.event("c", b), r.event("c", a))
+			},
+			stopped: []string{null, b}, accepted: []string{a, b},
+		},
+		{
+			name: "the first source table inserts a key again", loss: "several-tables", text: "its own topic",
+			send: func(r *mirrorRig) {
+				r.produce(r.event("c", b), edited(r.event("c", null), "orders", "returns"), r.event("c", a))
 			},
 			stopped: []string{null, b}, accepted: []string{a, b},
 		},
@@ -166,6 +183,15 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 				r.change("d", `{"id":0,"v":"a"}`)
 			},
 			stopped: []string{a}, accepted: []string{a},
+		},
+		{
+			name: "an update after a snapshot lacks its old key", loss: "missed-deletes", text: "REPLICA IDENTITY FULL",
+			send: func(r *mirrorRig) {
+				r.declare(field("v", "string", required))
+				r.produce(r.snapshot(a, b)...)
+				r.produce(withOldRow(r.event("u", `{"id":3,"v":"a"}`), `{"id":0,"v":"a"}`))
+			},
+			stopped: []string{a, b}, accepted: []string{a, b, `{"id":3,"v":"a"}`},
 		},
 		{
 			name: "an update without its row", loss: "missing-values", text: "REPLICA IDENTITY FULL",
@@ -265,7 +291,8 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 			send: func(r *mirrorRig) {
 				r.change("c", a)
 				r.drain()
-				check(r.table.Delete(r.t.Context(), r.notesFiles()[0]))
+				name, _ := r.notes()
+				check(r.table.Delete(r.t.Context(), name))
 				r.change("c", b)
 			},
 			stopped: []string{a}, accepted: []string{a, b},
@@ -278,11 +305,21 @@ func TestSinkStopsBeforeALoss(t *testing.T) {
 				r.change("c", a)
 				r.drain()
 				r.produce(r.event("c", b), r.event("d", `{"id":1}`), &kgo.Record{Key: []byte(`{"id":1}`)})
-				r.broker.Compact()
-				r.change("c", `{"id":3,"v":"c"}`)
-				r.broker.Compact()
+				r.compactNow()
 			},
 			stopped: []string{a}, accepted: []string{a, b, `{"id":3,"v":"c"}`},
+		},
+		{
+			name: "the start of a compacted topic is gone", loss: "lost-tombstones", text: "delete.retention.ms",
+			send: func(r *mirrorRig) {
+				r.compact("0")
+				r.change("c", a)
+				r.drain()
+				r.produce(r.event("d", `{"id":1}`), r.event("c", b))
+				start := kadm.Offsets{topic: {0: {Topic: topic, At: 2}}}
+				check(must(kadm.NewClient(r.producer).DeleteRecords(r.t.Context(), start)).Error())
+			},
+			stopped: []string{a}, accepted: []string{a, b},
 		},
 	} {
 		inBothFormats(t, c.name, func(t *testing.T, r *mirrorRig) {
@@ -325,6 +362,11 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.produce(withSourceField(m))
 			return []string{a, b}
 		},
+		"the converter replaces nulls, and no row has a default": func(r *mirrorRig) []string {
+			r.declare(field("v", "string", `"default":"a"`))
+			r.produce(withSourceField(r.event("c", b)))
+			return []string{b}
+		},
 		"a second snapshot has all rows": func(r *mirrorRig) []string {
 			r.produce(r.snapshot(a, b)...)
 			r.produce(r.snapshot(b, a)...)
@@ -337,6 +379,29 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.drain()
 			r.change("u", null)
 			return []string{null}
+		},
+		"an array gets another value, and an old NULL is sent again": func(r *mirrorRig) []string {
+			const last = `{"id":1,"v":[1.5]}`
+			r.declare(floats)
+			r.change("c", null)
+			update := r.event("u", null)
+			r.produce(update, r.event("u", `{"id":1,"v":[0.5]}`), r.event("u", last))
+			r.drain()
+			r.produce(again(update))
+			return []string{last}
+		},
+		"a row is inserted again, and keeps its large value": func(r *mirrorRig) []string {
+			r.change("c", null)
+			r.produce(r.event("d", `{"id":1}`), r.event("c", a), r.event("u", `{"id":1,"v":`+unavailable+`}`))
+			return []string{a}
+		},
+		"the insert of a changed key is sent again": func(r *mirrorRig) []string {
+			r.change("c", a)
+			deletion, insert := r.moveRow(1, b)
+			r.produce(deletion, insert, r.event("c", null))
+			r.drain()
+			r.produce(again(insert))
+			return []string{null, b}
 		},
 		"old rows show that arrays become NULL": func(r *mirrorRig) []string {
 			const first, second = `{"id":2,"v":[0.5]}`, `{"id":3,"v":[0.5]}`
@@ -373,18 +438,16 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 		},
 		"a new table reads a compacted topic": func(r *mirrorRig) []string {
 			r.compact("0")
-			r.produce(r.event("c", a), r.event("c", b), r.event("u", a), r.event("u", a), r.event("c", `{"id":3}`))
-			r.broker.Compact()
-			return []string{a, b, `{"id":3,"v":null}`}
+			r.produce(r.event("c", a), r.event("c", b), r.event("u", a), r.event("u", a))
+			return []string{a, b, r.compactNow()}
 		},
 		"compaction has replaced the delete of a changed key": func(r *mirrorRig) []string {
 			r.compact("86400000")
 			r.change("c", a)
 			r.drain()
 			r.produce(r.moveRow(1, b))
-			r.produce(r.event("c", null), r.event("c", `{"id":3}`))
-			r.broker.Compact()
-			return []string{null, b, `{"id":3,"v":null}`}
+			r.change("c", null)
+			return []string{null, b, r.compactNow()}
 		},
 		"the sink was away, and nothing was compacted": func(r *mirrorRig) []string {
 			r.compact("0")
@@ -398,8 +461,7 @@ func TestSinkDoesNotStopWithoutALoss(t *testing.T) {
 			r.change("c", a)
 			r.drain()
 			r.produce(r.event("d", `{"id":1}`), &kgo.Record{Key: []byte(`{"id":1}`)}, r.event("c", b))
-			r.broker.Compact()
-			return []string{b}
+			return []string{b, r.compactNow()}
 		},
 		"plain JSON with __deleted has another message key": func(r *mirrorRig) []string {
 			r.Format = kafka.JSON
@@ -530,21 +592,56 @@ func TestPruningEndsTheStopAtASnapshot(t *testing.T) {
 	}
 }
 
-// The last row of a snapshot has a partition of its own, so it may arrive before the others.
+// A filtered snapshot lacks rows that are right.
+func TestAcceptedSnapshotIsNotPrunedLater(t *testing.T) {
+	r := newMirror(t, 1)
+	r.change("c", `{"id":1}`)
+	r.produce(r.snapshot(ids(2, 4)...)...)
+	r.accept("stale-rows")
+	r.PruneBySnapshot = true
+	r.change("c", `{"id":4}`)
+	r.drain()
+	r.equals(ids(1, 5))
+}
+
+// The last row of a snapshot has a partition of its own, so it may arrive before or after the others.
 func TestHarmlessSnapshotInSeveralPartitions(t *testing.T) {
 	r := newMirror(t, 2)
-	r.BatchBytes = 1
-	for range 2 {
-		rows := r.snapshot(ids(0, 12)...)
-		for _, m := range rows[:len(rows)-1] {
+	s := r.start()
+	snapshot := func() (others []*kgo.Record, last *kgo.Record) {
+		rows := r.snapshot(ids(0, 4)...)
+		for _, m := range rows[:3] {
 			m.Partition = 1
 		}
-		r.produce(rows...)
-		r.drain()
+		return rows[:3], rows[3]
 	}
-	r.change("c", `{"id":12}`)
-	r.drain()
-	r.equals(ids(0, 13))
+	isChecked := func() bool {
+		_, text := r.notes()
+		return s.ended() || len(text) > 0 && !bytes.Contains(text, []byte("unchecked"))
+	}
+	for range 2 {
+		others, last := snapshot()
+		r.produce(others...)
+		r.catchUp(s)
+		r.produce(last)
+		r.catchUp(s)
+		eventually(t, "the snapshot is checked", isChecked)
+	}
+
+	// An open transaction holds the other rows back.
+	others, last := snapshot()
+	producer := r.newProducer(kgo.TransactionalID("connector"), kgo.TransactionTimeout(10*time.Minute))
+	check(producer.BeginTransaction())
+	check(producer.ProduceSync(t.Context(), others...).FirstErr())
+	r.produce(last)
+	eventually(t, "the table has the last row", func() bool {
+		return s.ended() || hasOffsets(r.table, r.AppID, map[int32]kadm.ListedOffset{0: {Offset: last.Offset + 1}})
+	})
+	check(producer.EndTransaction(t.Context(), kgo.TryCommit))
+	r.catchUp(s)
+	eventually(t, "the snapshot is checked", isChecked)
+	s.stop()
+	r.equals(ids(0, 4))
 }
 
 // The first rows of the snapshot have no positions, so they look like stale rows.

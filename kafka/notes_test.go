@@ -1,6 +1,7 @@
 package kafka_test
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"regexp"
@@ -25,6 +26,16 @@ func (r *mirrorRig) notesFiles() (names []string) {
 		}
 	}
 	return names
+}
+
+// notes returns the file of notes that counts. Its text is empty if a running sink has just deleted it.
+func (r *mirrorRig) notes() (name string, text []byte) {
+	table := must(deltaskip.Open(r.t.Context(), r.table, deltaskip.Options{}))
+	defer table.Close()
+	number := must(table.LastBatch(r.t.Context(), r.AppID+"-notes")).Version
+	name = fmt.Sprintf("_deltaskip_kafka/%x/%020d.json", sha256.Sum224([]byte(r.AppID)), number)
+	text, _, _ = r.table.Get(r.t.Context(), name, 1<<20)
+	return name, text
 }
 
 func TestExistingTableKeepsItsProperties(t *testing.T) {
@@ -68,9 +79,7 @@ func TestSnapshotThatAnEarlierReleaseHasBegun(t *testing.T) {
 			r.produce(rows[:2]...)
 			r.drain()
 
-			name := r.notesFiles()[0]
-			text, _, err := r.table.Get(t.Context(), name, 1<<20)
-			check(err)
+			name, text := r.notes()
 			text = regexp.MustCompile(`,"(hasOwnKey|whole)":true`).ReplaceAll(text, nil)
 			check(r.table.Delete(t.Context(), name))
 			check(r.table.PutIfAbsent(t.Context(), name, text))
