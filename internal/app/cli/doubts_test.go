@@ -32,6 +32,22 @@ func TestCodesDoNotBecomeNumbers(t *testing.T) {
 	s.run("read t --where id=501 --count", exitDone, "4")
 }
 
+func TestAdviceForSeveralColumnsAddsUp(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "month,day\n1,2\n", "b.csv": "month,day\n03,04\n"})
+	s.quietly("append t a.csv --create --schema 'month string' --schema 'day int' --schema 'month int'")
+	s.run("append t b.csv --schema 'month int'", exitError, "--schema "+shellword.Quote("day int"))
+	s.quietly("append t b.csv --schema 'month int' --schema 'day int'")
+	s.run("read t --where 'month = 3 AND day = 4' --count", exitDone, "1")
+}
+
+func TestFirstRowDoesNotBecomeNewColumns(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "name,town\nAnn,Oslo\n", "bare.csv": "Bo,Rome\nCy,Bern\n"})
+	s.quietly("append t a.csv --create")
+	s.run("append t bare.csv --add-columns", exitError, "none of the table's columns", "--no-header")
+	s.quietly("append t bare.csv --add-columns --no-header")
+	s.has("name,town Ann,Oslo Bo,Rome Cy,Bern")
+}
+
 func TestCodesInNestedColumns(t *testing.T) {
 	s := newSandbox(t, map[string]string{
 		"a.json": `{"zip":1,"to":{"zip":[1]},"from":{"zip":"A"}}`,
@@ -65,7 +81,8 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 	for text, advice := range map[string]string{
 		"a,n=3": "repeat --set", "a;n=3": "repeat --set", "a and n = 3": "repeat --set",
 		"n": "not the value of that column", "'x'": "without quotes",
-		"upper(v)": "looks like SQL", "null": "--set-null",
+		"upper(v)": "looks like SQL", "null": "--set-null", "CURRENT_TIMESTAMP": "looks like SQL",
+		"DATE '2026-01-31'": "looks like SQL", "case when n = 1 then v end": "looks like SQL",
 	} {
 		set := update + `"v=` + text + `"`
 		s.run(set, exitUsage, advice, "--verbatim")

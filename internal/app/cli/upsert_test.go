@@ -80,6 +80,44 @@ func TestDeletesNeedOnlyTheirKey(t *testing.T) {
 	s.has("id,name,n 2,bea,3")
 }
 
+func TestDeleteWithoutAnOrderIsNotIgnored(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.csv":     "id,seq\n1,1\n2,1\n3,1\n",
+		"rival.jsonl": `{"id":1,"seq":2}` + "\n" + `{"id":1,"gone":true}`,
+		"rival.csv":   "id,seq,gone\n1,2,\n1,,true\n",
+		"alone.csv":   "id,seq,gone\n1,,true\n2,,\n2,5,\n3,6,\n3,7,true\n",
+	})
+	s.quietly("append t old.csv --create")
+	const upsert = "upsert t --key id --order-by seq --deleted gone "
+	for _, rest := range []string{"rival.jsonl", "rival.csv", "rival.csv --dry-run", "alone.csv --keep-newer"} {
+		s.run(upsert+rest, exitError, "the delete of the key id = 1", "no value for seq")
+	}
+	s.has("id,seq 1,1 2,1 3,1")
+	s.run(upsert+"alone.csv", exitDone)
+	s.has("id,seq 2,5")
+}
+
+func TestOtherRowsDoNotHideALackingColumn(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"old.csv":      "id,n\n1,1\n2,2\n3,\n",
+		"whole.jsonl":  `{"id":1,"n":5}`,
+		"short.jsonl":  `{"id":3}` + "\n" + `{"id":2}`,
+		"before.jsonl": `{"id":1,"n":1,"gone":true}` + "\n" + `{"id":2}`,
+		"empty.jsonl":  `{"id":3}` + "\n" + `{"id":4}` + "\n" + `{"id":2,"gone":true}`,
+	})
+	s.quietly("append t old.csv --create")
+	const upsert = "upsert t --key id "
+	for _, files := range []string{"whole.jsonl short.jsonl", "short.jsonl whole.jsonl --dry-run"} {
+		s.run(upsert+files, exitError, "short.jsonl", "column n", "id = 2", "--partial=false")
+	}
+	s.run(upsert+"before.jsonl --deleted gone", exitError, "before.jsonl", "column n", "id = 2")
+	s.run(upsert+"whole.jsonl short.jsonl --insert-only", exitDone)
+	s.run(upsert+"whole.jsonl empty.jsonl --deleted gone --dry-run", exitDone, "delete 1")
+	s.has("id,n 1,1 2,2 3,")
+	s.run(upsert+"whole.jsonl short.jsonl --partial=false", exitDone)
+	s.has("id,n 1,5 2, 3,")
+}
+
 func TestJSONGetsTheValuesOfItsFolders(t *testing.T) {
 	s := newSandbox(t, nil)
 	if err := os.MkdirAll("in/site=oslo", 0o700); err != nil {

@@ -104,6 +104,15 @@ func (k *keyCounter) countOf(name []byte) *int {
 	return n
 }
 
+// byColumn returns the counts by the keys of their columns.
+func (k *keyCounter) byColumn() map[string]int {
+	counts := map[string]int{}
+	for name, n := range k.counts {
+		counts[key(name)] += *n
+	}
+	return counts
+}
+
 // A keyChecker looks at the JSON lines that are written to it until their keys pass a check.
 type keyChecker struct {
 	keyCounter
@@ -153,10 +162,7 @@ func (c *columns) compareKeys() error {
 		c.o.inAllRows[name] = true
 	}
 	for _, keys := range c.keys {
-		counts := map[string]int{}
-		for name, n := range keys.counts {
-			counts[key(name)] += *n
-		}
+		counts := keys.byColumn()
 		for _, found := range c.list {
 			name := key(found.Name)
 			if counts[name] == keys.rows {
@@ -171,6 +177,37 @@ func (c *columns) compareKeys() error {
 		}
 	}
 	return nil
+}
+
+// A Gap is a column that no written row of a JSON source has, although its deletes or other sources do.
+type Gap struct {
+	Source     string
+	Column     int
+	First, End int // the rows of the source in the last stream
+}
+
+// Gaps returns the gaps among some columns. Call it after [Reader.Whole].
+func (r *Reader) Gaps(s *arrow.Schema) (gaps []Gap) {
+	counters := map[string]*keyCounter{}
+	for _, keys := range r.keys {
+		counters[keys.source] = keys
+	}
+	end := 0
+	for _, in := range r.inputs {
+		first := end
+		end += int(in.rows)
+		keys := counters[in.Name]
+		if keys == nil || keys.rows == 0 {
+			continue
+		}
+		counts := keys.byColumn()
+		for c, f := range s.Fields() {
+			if counts[key(f.Name)] == 0 {
+				gaps = append(gaps, Gap{in.Name, c, first, end})
+			}
+		}
+	}
+	return gaps
 }
 
 // withoutExpressions returns a schema in which some columns are not generated, and have no default. Lines that lack

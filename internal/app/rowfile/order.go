@@ -91,7 +91,7 @@ func (o *Order) read(text string) meaning {
 	if m, ok := o.readTime(text); ok {
 		return m
 	}
-	if timeWithWords.MatchString(text) {
+	if unsortedTime.MatchString(text) {
 		return meaning{kind: localDate}
 	}
 	switch k := o.values.classify(text); k {
@@ -103,8 +103,9 @@ func (o *Order) read(text string) meaning {
 	return meaning{kind: freeText}
 }
 
-// timeWithWords matches times that are not read, and whose words hide their order.
-var timeWithWords = regexp.MustCompile(`(?i)^(?:` +
+// unsortedTime matches times that are not read, and whose text has another order.
+var unsortedTime = regexp.MustCompile(`(?i)^(?:` +
+	`\d\d?[-/](?:19|20)\d\d$|` + // a month or a week before its year
 	`(?:mon|tue|wed|thu|fri|sat|sun)\pL*,? .*\d:\d\d|` + // mail and HTTP
 	`(?:\d+[-/. ]+)?` + monthName + `[-/, ]+\d|` + // Feb 2026, and the logs of Unix and web servers
 	`\d\d?[:\d.]*\pZ?[ap]\.?m\b)`)

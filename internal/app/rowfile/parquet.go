@@ -28,7 +28,8 @@ type parquetDecoder struct {
 func (d *parquetDecoder) open(known names) (f *datacolumn.File, err error) {
 	end := make([]byte, len(parquetMagic))
 	if _, err := d.data.ReadAt(end, d.data.Size()-int64(len(end))); err != nil || !begins(end, "PAR") {
-		return nil, errors.New("it doesn't end like a Parquet file: it is cut off, or has another format")
+		return nil, errors.New("it doesn't end like a Parquet file: it is cut off, or has another format, " +
+			"which --format can name")
 	}
 	err = leaf.Guard(func() error {
 		f, err = datacolumn.Open(d.data, d.data.Size(), d.o.Parquet, nil, d.o.Zone)

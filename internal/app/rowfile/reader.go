@@ -63,8 +63,9 @@ type Reader struct {
 	last   int64 // rows in the last batch
 	keep   bool  // the sources will be read again
 
-	unclear error     // see Unclear
-	uses    fieldUses // as Columns has found them
+	unclear error         // see Unclear
+	uses    fieldUses     // as Columns has found them
+	keys    []*keyCounter // likewise
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -126,6 +127,7 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 	if err := c.compareKeys(); err != nil {
 		return nil, err
 	}
+	r.keys = c.keys
 	c.addFolders(r.inputs)
 	r.o.described = true
 	s, unclear := c.schema()

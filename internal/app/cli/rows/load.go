@@ -30,7 +30,7 @@ type loadFlags struct {
 	base.Writing
 	rowInput
 	create, addColumns bool
-	schema             string
+	schema             []string
 	userMetadata       string
 	properties, key    []string
 	definition         live.Definition
@@ -44,9 +44,9 @@ func (f *loadFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.create, "create", false, "create the table if there is none, with the columns of the input")
 	flags.BoolVar(&f.addColumns, "add-columns", false, "add the columns that the table lacks")
-	flags.StringVar(&f.schema, "schema", "",
+	flags.StringArrayVar(&f.schema, "schema", nil,
 		"types of new `COLUMNS`, such as 'zip string, price decimal(9,2)'; the values decide the others. "+
-			"Only a column of numbers that is named here takes text such as 007")
+			"Only a column of numbers that is named here takes text such as 007. May be repeated")
 	flags.Var(base.NameList{Names: &f.definition.PartitionBy}, "partition-by",
 		"with --create: partition by these `NAMES`")
 	flags.Var(base.NameList{Names: &f.definition.ClusterBy, AsSQL: true}, "cluster-by",
@@ -75,10 +75,13 @@ func (f *loadFlags) check(a *app, cmd *cobra.Command) (columns []arrow.Field, er
 	if f.definition.Properties, err = base.KeysAndValues("--property", properties); err != nil {
 		return nil, err
 	}
-	if f.schema != "" {
-		if columns, err = base.ParseColumns("--schema", f.schema); err != nil {
+	for _, list := range f.schema { // each error advises a flag of its own
+		named, err := base.ParseColumns("--schema", list)
+		if err != nil {
 			return nil, err
 		}
+		columns = slices.DeleteFunc(columns, func(c arrow.Field) bool { return base.HasColumn(named, c.Name) })
+		columns = append(columns, named...)
 	}
 	return columns, f.rowInput.check(a)
 }

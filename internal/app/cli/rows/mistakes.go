@@ -16,7 +16,8 @@ import (
 // This file finds values of --set and --where that probably don't mean what the user thinks.
 
 var (
-	likeSQL = regexp.MustCompile(`(?s)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*)$`)
+	likeSQL = regexp.MustCompile(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
+		`current_(?:date|timestamp)|(?:date|timestamp) '.*'|case\s.*\sthen\s.*\send)$`)
 	// separator matches what people put between assignments. Spaces and & are left out: logs and URLs have them.
 	separator = regexp.MustCompile(`(?i)[,;]|\sAND\s`)
 )

@@ -90,12 +90,7 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 			return fmt.Errorf("%s: table property %s is true, so no row may be replaced", l.name, property.AppendOnly)
 		}
 	}
-	prepare := sync.OnceValue(func() error {
-		if err := l.prepare(ctx, parse); err != nil {
-			return err
-		}
-		return l.checkRelated()
-	})
+	prepare := sync.OnceValue(func() error { return l.prepare(ctx, parse) })
 	// Preparing may read the whole input. If it can, it waits until the overwrite has begun, because only then do the
 	// commits of other writers count as conflicts.
 	isNew := l.table == nil
@@ -160,22 +155,6 @@ func (a *app) replacedRows(table *schema.Table, where string) (string, predicate
 			"--where depends on the current time, which changes during an overwrite: write the time")
 	}
 	return c.Text, c.Expr, a.checkCertain(c)
-}
-
-// checkRelated refuses to replace rows with an input that has only unexpected columns, such as a server's error
-// message.
-func (l *load) checkRelated() error {
-	if l.table == nil || l.columns.NumFields() == 0 { // checkEmpty decides about an input without columns
-		return nil
-	}
-	expected := slices.Concat(l.tableColumns(), l.declared)
-	for _, f := range l.columns.Fields() {
-		if base.HasColumn(expected, f.Name) {
-			return nil
-		}
-	}
-	return fmt.Errorf("the input has none of the table's columns, and begins with the column %.60q: "+
-		"if it is the right input, name a new column with --schema", l.columns.Field(0).Name)
 }
 
 // checkEmpty refuses to replace rows with nothing. An export that failed often leaves only a header.

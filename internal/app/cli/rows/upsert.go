@@ -40,9 +40,10 @@ plus 400 bytes a row.
 If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
 such values, add --partial. To erase them, add --partial=false. Lists and maps are replaced as a
 whole, so --partial keeps no field in them. If only some JSON objects have a key, it is NULL in the
-others. With --partial, that is an error: to erase a value, give it as null.
+others of their file. With --partial, that is an error: to erase a value, give it as null.
 
-NOT NULL and constraints apply only to the rows that are written. A delete needs only its key.
+NOT NULL and constraints apply only to the rows that are written. A delete needs only its key,
+and a value for --order-by if another row of the input has that key, or with --keep-newer.
 
 --order-by orders strings such as "9" and "2026-01-31T12:00:00+01:00" as numbers and times. It
 fails if two values of a key can't be compared. To order them as text, add --schema 'COLUMN string'.`,
@@ -109,6 +110,12 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.checkUnevenFields(ctx, l, batch); err != nil {
 		return err
 	}
+	if err := f.checkGaps(ctx, l, batch); err != nil {
+		return err
+	}
+	if err := f.checkOrderOfDeletes(batch); err != nil {
+		return err
+	}
 	if l.table == nil || l.DryRun {
 		if err := f.checkAndCreate(ctx, l, batch); err != nil {
 			return err
@@ -135,14 +142,45 @@ func (f *upsertFlags) explain(l *load, batch arrow.RecordBatch, err error) error
 	}
 	placed := *bad
 	placed.Row = 0
-	for c, column := range batch.Columns() {
-		if deleted, ok := column.(*array.Boolean); ok && strings.EqualFold(batch.ColumnName(c), f.o.Deleted) {
-			for row := 0; row < deleted.Len() && deleted.IsValid(row) && deleted.Value(row); row++ {
-				placed.Row++
-			}
-		}
+	for deletes := f.deletes(batch); placed.Row < batch.NumRows() && deletes(int(placed.Row)); {
+		placed.Row++
 	}
 	return l.explain(&placed, 0)
+}
+
+// deletes returns a function that reports whether a row of a batch deletes its key.
+func (f *upsertFlags) deletes(batch arrow.RecordBatch) func(row int) bool {
+	deleted, ok := columnNamed(batch, f.o.Deleted).(*array.Boolean)
+	return func(row int) bool { return ok && deleted.IsValid(row) && deleted.Value(row) }
+}
+
+// checkOrderOfDeletes refuses a delete that would be ignored only because it has no value for --order-by.
+func (f *upsertFlags) checkOrderOfDeletes(batch arrow.RecordBatch) error {
+	order := columnNamed(batch, f.o.OrderBy)
+	if order == nil {
+		return nil
+	}
+	deletes := f.deletes(batch)
+	var unordered []int
+	for row := range order.Len() {
+		if order.IsNull(row) && deletes(row) {
+			unordered = append(unordered, row)
+		}
+	}
+	if len(unordered) == 0 {
+		return nil
+	}
+	keys := columnsOf(batch, f.o.Keys)
+	defer keys.Release()
+	key := keyWithValue(keys, unordered, order)
+	if f.o.KeepNewer { // the rows of the table take part
+		key = keyText(keys, unordered[0])
+	}
+	if key == "" {
+		return nil
+	}
+	return fmt.Errorf("the delete of the key %s has no value for %s, so any other row with that key would win: "+
+		"give it one", key, schema.QuoteName(f.o.OrderBy))
 }
 
 // chooseOrder orders strings by their meaning, because JSON has no other way to write a time, and tables that were
@@ -251,6 +289,16 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		}
 		return f.explain(l, batch, err)
 	})
+}
+
+// columnNamed returns a column of a batch, or nil.
+func columnNamed(batch arrow.RecordBatch, name string) arrow.Array {
+	for c, column := range batch.Columns() {
+		if strings.EqualFold(batch.ColumnName(c), name) {
+			return column
+		}
+	}
+	return nil
 }
 
 // columnsOf returns the named columns of a batch. The caller releases the result.

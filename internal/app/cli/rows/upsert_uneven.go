@@ -42,6 +42,39 @@ func (f *upsertFlags) checkUnevenFields(ctx context.Context, l *load, batch arro
 	return nil
 }
 
+// checkGaps returns an error if a row would lose its value in a column that its whole file lacks. The upsert itself
+// can't see that, because the batch has the column.
+func (f *upsertFlags) checkGaps(ctx context.Context, l *load, batch arrow.RecordBatch) error {
+	if f.o.EraseMissing || f.o.InsertOnly || l.table == nil {
+		return nil
+	}
+	keys := columnsOf(batch, f.o.Keys)
+	defer keys.Release()
+	deletes := f.deletes(batch)
+	ordinary := l.lacking(keys.Schema())
+	for _, gap := range l.input.Gaps(batch.Schema()) {
+		name := schema.QuoteName(batch.ColumnName(gap.Column))
+		if !slices.Contains(ordinary, name) {
+			continue
+		}
+		var rows []int
+		for row := gap.First; row < gap.End; row++ {
+			if batch.Column(gap.Column).IsNull(row) && !deletes(row) { // a directory may have given a value
+				rows = append(rows, row)
+			}
+		}
+		key, err := f.keyWithStoredValue(ctx, l, keys, rows, name)
+		if err != nil {
+			return l.explain(err, 0)
+		}
+		if key != "" {
+			return fmt.Errorf("%s: its written rows lack the column %s, and the key %s would lose its value: "+
+				"give them that column, or add --partial=false to erase the value", gap.Source, name, key)
+		}
+	}
+	return nil
+}
+
 // A structField is a field of the structs in a column.
 type structField struct {
 	path    string // as in SQL
@@ -85,17 +118,27 @@ func (f *upsertFlags) keyThatLoses(
 			return key, nil
 		}
 	}
+	return f.keyWithStoredValue(ctx, l, keys, nulls, field.path)
+}
+
+// keyWithStoredValue returns the key of one of some rows if the table has a value for it at a path, or else "".
+func (f *upsertFlags) keyWithStoredValue(
+	ctx context.Context, l *load, keys arrow.RecordBatch, rows []int, path string,
+) (string, error) {
+	if len(rows) == 0 {
+		return "", nil
+	}
 	columns := make([]arrow.Array, keys.NumCols())
 	defer datacolumn.Release(columns)
 	for c := range columns {
 		var err error
-		if columns[c], err = datacolumn.Take(keys.Column(c), nulls, memory.DefaultAllocator); err != nil {
+		if columns[c], err = datacolumn.Take(keys.Column(c), rows, memory.DefaultAllocator); err != nil {
 			return "", err
 		}
 	}
-	wanted := array.NewRecordBatch(keys.Schema(), columns, int64(len(nulls)))
+	wanted := array.NewRecordBatch(keys.Schema(), columns, int64(len(rows)))
 	defer wanted.Release()
-	q := live.Query{Keys: wanted, Where: field.path + " IS NOT NULL", Columns: f.o.Keys, Limit: 1}
+	q := live.Query{Keys: wanted, Where: path + " IS NOT NULL", Columns: f.o.Keys, Limit: 1}
 	for found, err := range l.table.Scan(ctx, q) {
 		if err != nil {
 			return "", err
