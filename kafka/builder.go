@@ -161,10 +161,18 @@ func (c *Config) jsonOptions() records.JSONOptions {
 // checkZeros decides whether a text such as "007" may become a number. It may be a code that differs from 7, and the
 // column may have numbers only because the first messages had no such code. So the user has to name the column.
 func (c *Config) checkZeros(column arrow.Field) error {
-	if c.Schema != nil && indexOf(c.Schema.Fields(), column.Name) >= 0 {
-		return nil
+	var named []arrow.Field
+	if c.Schema != nil {
+		named = c.Schema.Fields()
 	}
-	return errors.New("codes need a string column; if it is a number, name the column and its type in --schema")
+	i := indexOf(named, column.Name)
+	switch {
+	case i < 0:
+		return errors.New("codes need a string column; if it is a number, name the column and its type in --schema")
+	case named[i].Type.ID() == arrow.STRING:
+		return errors.New("codes need a string column, and --schema doesn't change an existing table")
+	}
+	return nil
 }
 
 // checkColumnName checks a name that no schema has declared. One odd key in plain JSON is no reason to turn on column

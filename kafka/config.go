@@ -78,7 +78,7 @@ type Config struct {
 	Keys        []string // the columns by which rows are upserted; without them, rows are appended
 	NewFields   string   // "" means Refuse
 	// Schema has the columns of a new table. If it is nil, the first messages decide. In any table, a text such as
-	// "007" fits a column of numbers only if Schema has that column.
+	// "007" fits a column of numbers only if Schema has that column, and not as a string.
 	Schema *arrow.Schema
 	// Properties of a new table override the sink's default properties.
 	Properties map[string]string

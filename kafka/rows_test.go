@@ -266,6 +266,8 @@ func TestCodeDoesNotFitAColumnOfNumbers(t *testing.T) {
 	r.produce(&kgo.Record{Key: []byte("007")})
 	r.send(`{"id":8,"month":"04"}`)
 	r.start().fails(kafka.ErrMisfit, "leading zeros")
+	r.Schema = columns("id string")
+	r.start().fails(kafka.ErrMisfit, "doesn't change an existing table")
 	r.DeadLetters = r.letters
 	r.Schema = columns("MONTH bigint")
 	r.drain()
