@@ -671,6 +671,32 @@ func TestPositionsBeginInTheMiddleOfASnapshot(t *testing.T) {
 	}
 }
 
+// A row of the snapshot has overtaken its first row, and has no position.
+func TestPositionsBeginBeforeTheFirstRowOfASnapshot(t *testing.T) {
+	r := newMirror(t, 2)
+	r.NewFields = kafka.Refuse
+	r.create(nil)
+	r.declare(field("v", "int32"))
+	early := 1
+	for partitionOf(early) == partitionOf(0) {
+		early++
+	}
+	rows := r.snapshot(ids(0, early+2)...)
+	for id, m := range rows {
+		m.Partition = partitionOf(id)
+	}
+	r.produce(rows[early])
+	r.drain()
+	r.PruneBySnapshot = true
+	r.produce(slices.Delete(rows, early, early+1)...)
+	r.drain()
+	r.partition = partitionOf(0)
+	r.change("u", `{"id":0}`) // the commit of this change follows the pruning
+	r.drain()
+	r.equals(ids(0, early+2))
+	r.warned("take another one")
+}
+
 // The row that the sink has missed looks stale, although the source has it.
 func TestSnapshotWithoutItsFirstRow(t *testing.T) {
 	for _, partitions := range []int32{1, 2} {

@@ -80,7 +80,7 @@ func TestSnapshotThatAnEarlierReleaseHasBegun(t *testing.T) {
 			r.drain()
 
 			name, text := r.notes()
-			text = regexp.MustCompile(`,"(hasOwnKey|whole)":true`).ReplaceAll(text, nil)
+			text = regexp.MustCompile(`,"(hasOwnKey|placed|whole)":true`).ReplaceAll(text, nil)
 			check(r.table.Delete(t.Context(), name))
 			check(r.table.PutIfAbsent(t.Context(), name, text))
 

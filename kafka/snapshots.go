@@ -19,6 +19,7 @@ type snapshotNote struct {
 	Start    stamp `json:"start"`              // none of its rows has a smaller position
 	Sent     int64 `json:"sent,omitempty"`     // when the connector sent one of them, in microseconds
 	Prunes   bool  `json:"prunes,omitempty"`   // when it is complete, older rows are to be removed
+	Placed   bool  `json:"placed,omitempty"`   // the table has had positions since the earliest row arrived
 	Whole    bool  `json:"whole,omitempty"`    // the table gets all its rows, and with their positions
 	Complete bool  `json:"complete,omitempty"` // the sink has seen its last row
 
@@ -217,14 +218,14 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	case isOther && e.own.before(s.Start):
 		return nil // another partition has got to a newer snapshot
 	case isOther:
-		*s = snapshotNote{Start: e.own, Sent: e.Sent}
+		*s = snapshotNote{Start: e.own, Sent: e.Sent, Placed: b.mirror.hasPositions}
 		b.snapshotEnds = nil
 	case e.own.before(s.Start):
 		s.Start = e.own
 	}
 	// If the sink joins a snapshot in its middle, or gets positions only then, the first rows look like stale ones.
 	isBeginning := isFirst(marker) || isOther && isLast(marker)
-	s.Whole = s.Whole || isBeginning && b.mirror.hasPositions
+	s.Whole = s.Whole || isBeginning && s.Placed
 	if err := b.checkStaleRows(ctx, e, s, isOther); err != nil {
 		return err
 	}
@@ -233,8 +234,8 @@ func (b *builder) inSnapshot(ctx context.Context, e *event) error {
 	}
 	s.Complete = s.Complete || isLast(marker)
 	if b.config.PruneBySnapshot && isLast(marker) && !s.Prunes {
-		b.warnOnce("the first row of the snapshot hasn't arrived, or did before --prune-by-snapshot was set. Unless " +
-			"it still arrives, the table keeps the rows that the snapshot lacks: take another one")
+		b.warnOnce("the first row of the snapshot hasn't arrived, or the snapshot began before --prune-by-snapshot " +
+			"was set. Unless the sink still logs that it has deleted the stale rows, take another one")
 	}
 	return b.recordSource(ctx, note)
 }
