@@ -723,10 +723,42 @@ func TestOldRowOfAChangedKeyInAnotherPartition(t *testing.T) {
 	deletion, insert := r.moveRow(1, moved)
 	insert.Partition = 1
 	r.produce(insert)
+	r.partition = 1
+	for range 10 { // more messages wait behind the insert than the sink holds, so it gives up at once
+		m := r.event("d", `{"id":3}`)
+		m.Value = append(m.Value, strings.Repeat(" ", 900_000)...)
+		r.produce(m)
+	}
 	r.start().fails(kafka.ErrLoss, "erased-values")
 	r.produce(edited(deletion, `"before":{"id":1}`, `"before":`+old))
 	r.drain()
 	r.equals([]string{moved})
+}
+
+// The connector writes to its partitions in parallel, so the insert may reach the brokers before the delete.
+func TestInsertOfAChangedKeyWaitsForItsOldRow(t *testing.T) {
+	const old, moved = `{"id":1,"v":[0.5]}`, `{"id":2,"v":null}`
+	r := newMirror(t, 2)
+	r.declare(floats)
+	r.change("c", old)
+	r.drain()
+	before := r.event("c", `{"id":3}`)
+	beside := r.event("c", `{"id":4}`)
+	deletion, insert := r.moveRow(1, moved)
+	before.Partition = 1
+	insert.Partition = 1
+	r.produce(before, insert)
+
+	r.Interval = time.Hour // the insert never gives up
+	r.BatchBytes = 1
+	s := r.start()
+	eventually(t, "the sink has fetched the insert", func() bool { return len(rowsOf(t, r.table)) == 2 })
+	r.produce(beside)
+	eventually(t, "the sink has gone on", func() bool { return s.ended() || len(rowsOf(t, r.table)) == 3 })
+	r.produce(edited(deletion, `"before":{"id":1}`, `"before":`+old))
+	r.catchUp(s)
+	s.stop()
+	r.equals([]string{moved, `{"id":3,"v":null}`, `{"id":4,"v":null}`})
 }
 
 func TestReplayEndsTheStopAtAMissingValue(t *testing.T) {

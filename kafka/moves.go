@@ -103,7 +103,8 @@ func (b *builder) checkMovedValues(ctx context.Context, e *event) error {
 }
 
 // hasWholeDelete reports whether the topic has the delete that belongs to the insert of a moved row, with the values
-// of the old row. Another process may have read that delete, or its partition may lag.
+// of the old row. Another process may have read that delete, or its partition may lag. It returns errWait while the
+// delete may still arrive.
 func (b *builder) hasWholeDelete(ctx context.Context, insert *event) (bool, error) {
 	if insert.own.Log == "" {
 		return false, nil // two moves between the same keys would look alike
@@ -131,8 +132,14 @@ func (b *builder) hasWholeDelete(ctx context.Context, insert *event) (bool, erro
 			}
 		}
 	}
+	if b.mayWait() {
+		return false, errWait
+	}
 	return false, nil
 }
+
+// mayWait reports whether the event that is being added may wait for another partition.
+func (b *builder) mayWait() bool { return len(b.topic.ends) > 1 && !b.held.givesUp && !b.replaying }
 
 func lacksValue(e *event) error {
 	return misfit{fmt.Errorf("the event lacks the value of %q, and the table has no row to take it from: "+
@@ -206,7 +213,7 @@ func (b *builder) movesWholeRow(ctx context.Context, deletion *event, hasOldValu
 // errWait while the row's delete may still arrive.
 func (b *builder) movedRow(ctx context.Context, e *event) (jsonRow, error) {
 	d, isDeleted := b.mirror.deletes.of(hashMove(e.OldKey, e.Key, e.own))
-	mayWait := !isDeleted && len(b.topic.ends) > 1 && !b.held.givesUp && !b.replaying
+	mayWait := !isDeleted && b.mayWait()
 	if mayWait && b.othersLag(e.message.Partition) {
 		return nil, errWait
 	}
