@@ -38,6 +38,7 @@ type search struct {
 	visited map[*Record]bool // work may wait for itself, for a limited time
 	best    finding          // of the highest kind, and then the longest
 	request finding          // the longest
+	earlier finding          // of the highest kind among those that count as over
 }
 
 // find returns the cause of the work's waits, or none. It ignores waits that were cut before a time.
@@ -46,6 +47,9 @@ func (r *Record) find(since time.Time) finding {
 	s.visit(r, since)
 	if s.request.dominates(s.best.lasted()) {
 		return s.request
+	}
+	if s.best.Kind <= shared && s.earlier.Kind > shared { // it has held up this work, and nothing else is known
+		return s.earlier
 	}
 	return s.best
 }
@@ -59,9 +63,12 @@ func (s *search) visit(r *Record, since time.Time) {
 	open := slices.Clone(r.open)
 	cut := r.cut
 	r.mu.Unlock()
-	// When the first call of a queue gives up, the next needs a moment to meet the same cause.
-	if !cut.to.Before(since) && (r.call != nil || s.now.Sub(cut.to) < long) {
+	switch {
+	case cut.to.Before(since):
+	case r.call != nil || s.now.Sub(cut.to) < long: // the next call of a queue needs a moment to meet the same cause
 		s.add(cut)
+	case cut.Kind > s.earlier.Kind:
+		s.earlier = cut
 	}
 	for _, w := range open {
 		s.add(finding{w.cause, w.began, s.now})
