@@ -44,6 +44,9 @@ func TestFirstRowDoesNotBecomeNewColumns(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": "name,town\nAnn,Oslo\n", "bare.csv": "Bo,Rome\nCy,Bern\n"})
 	s.quietly("append t a.csv --create")
 	s.run("append t bare.csv --add-columns", exitError, "none of the table's columns", "--no-header")
+	s.run("append t a.csv bare.csv --add-columns", exitError, "bare.csv: it has none of the table's columns")
+	s.write("in/town=Rome/a.csv", []byte("Bo\nCy\n"))
+	s.run("overwrite t in --format csv --add-columns --yes", exitError, "none of the table's columns")
 	s.quietly("append t bare.csv --add-columns --no-header")
 	s.has("name,town Ann,Oslo Bo,Rome Cy,Bern")
 }
@@ -90,6 +93,7 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 		s.run("read t --json", exitDone, `"v":"`+text+`"`)
 	}
 	s.quietly("update t --where true --dry-run --set v=cn=a,dc=b")
+	s.quietly(`update t --where true --dry-run --set "v=Case closed, then the end"`)
 	s.quietly(`update t --where true --dry-run --set "v=it's null"`)
 }
 

@@ -85,6 +85,9 @@ func TestDeleteWithoutAnOrderIsNotIgnored(t *testing.T) {
 		"old.csv":     "id,seq\n1,1\n2,1\n3,1\n",
 		"rival.jsonl": `{"id":1,"seq":2}` + "\n" + `{"id":1,"gone":true}`,
 		"rival.csv":   "id,seq,gone\n1,2,\n1,,true\n",
+		"only.csv":    "id,gone\n2,true\n",
+		"twice.csv":   "id,seq,gone\n9,1,true\n9,,true\n",
+		"blank.jsonl": `{"id":1,"at":"2026-01-31"}` + "\n" + `{"id":1,"at":"","gone":true}`,
 		"alone.csv":   "id,seq,gone\n1,,true\n2,,\n2,5,\n3,6,\n3,7,true\n",
 	})
 	s.quietly("append t old.csv --create")
@@ -92,9 +95,14 @@ func TestDeleteWithoutAnOrderIsNotIgnored(t *testing.T) {
 	for _, rest := range []string{"rival.jsonl", "rival.csv", "rival.csv --dry-run", "alone.csv --keep-newer"} {
 		s.run(upsert+rest, exitError, "the delete of the key id = 1", "no value for seq")
 	}
+	s.run("upsert t --key id --order-by at --deleted gone --partial blank.jsonl", exitError, "no value for at")
+	s.run(upsert+"only.csv --keep-newer", exitError, "no column seq")
+	s.run("upsert t --key id --order-by at old.csv", exitError, "no column at")
+	s.run(upsert+"twice.csv", exitDone)
 	s.has("id,seq 1,1 2,1 3,1")
 	s.run(upsert+"alone.csv", exitDone)
 	s.has("id,seq 2,5")
+	s.run(upsert+"only.csv", exitDone, "deleted 1")
 }
 
 func TestOtherRowsDoNotHideALackingColumn(t *testing.T) {
@@ -131,6 +139,10 @@ func TestJSONGetsTheValuesOfItsFolders(t *testing.T) {
 	s.write("in/site=oslo/a.jsonl", []byte(`{"id":1,"site":null}`)) // the file's own column, as in CSV and Parquet
 	s.run("upsert t in --format jsonl --key id", exitDone)
 	s.has("id,site 1, 2,rome 3,oslo")
+
+	s.write("null/site=__HIVE_DEFAULT_PARTITION__/a.jsonl", []byte(`{"id":2}`))
+	s.run("upsert t null --format jsonl --key id", exitDone)
+	s.has("id,site 1, 2, 3,oslo")
 }
 
 func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {

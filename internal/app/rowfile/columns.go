@@ -15,6 +15,7 @@ type columns struct {
 	uses  fieldUses
 	list  []*column
 	found map[string]*column   // by key
+	names []string             // of the columns of the current source
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
 	keys  []*keyCounter        // of each such source
 	bytes int64                // about the memory that the rows so far will take, or less
@@ -40,6 +41,7 @@ type column struct {
 
 // add returns the column with the name of a field. The first type that isn't Null counts.
 func (c *columns) add(f arrow.Field) *column {
+	c.names = append(c.names, f.Name)
 	known, isKnown := c.known.find(f.Name)
 	if isKnown {
 		f = known

@@ -46,6 +46,11 @@ func FolderValues(dir string) (values []FolderValue) {
 	return values
 }
 
+// hasFolder reports whether one of some values is that of a column.
+func hasFolder(values []FolderValue, column string) bool {
+	return slices.ContainsFunc(values, func(v FolderValue) bool { return key(v.Column) == key(column) })
+}
+
 // unescape decodes %2F and the like. A name with a stray percent sign wasn't escaped, so it stays.
 func unescape(name string) string {
 	if plain, err := url.PathUnescape(name); err == nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 	"unsafe"
@@ -101,7 +100,7 @@ func (o *Options) newJSONBuilder(
 	rows := rowsOf(b)
 	for _, c := range rows.Root.Children {
 		c.IsFlag = o.isFlag(c.Field)
-		if slices.ContainsFunc(folders, func(v FolderValue) bool { return key(v.Column) == key(c.Field.Name) }) {
+		if hasFolder(folders, c.Field.Name) {
 			rows.MakeOptional(c)
 		}
 	}

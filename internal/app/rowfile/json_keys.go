@@ -179,7 +179,7 @@ func (c *columns) compareKeys() error {
 	return nil
 }
 
-// A Gap is a column that no written row of a JSON source has, although its deletes or other sources do.
+// A Gap is a column that the rows of a JSON source lack, although its deletes or other sources have it.
 type Gap struct {
 	Source     string
 	Column     int
@@ -202,7 +202,7 @@ func (r *Reader) Gaps(s *arrow.Schema) (gaps []Gap) {
 		}
 		counts := keys.byColumn()
 		for c, f := range s.Fields() {
-			if counts[key(f.Name)] == 0 {
+			if counts[key(f.Name)] == 0 && !hasFolder(in.Folders, f.Name) {
 				gaps = append(gaps, Gap{in.Name, c, first, end})
 			}
 		}

@@ -53,7 +53,7 @@ func (o *Order) Compare(a, b string) (int, error) {
 		return 0, o.doubt(a, b, "only one has a time zone, so add --zone")
 	case both(freeText, missing) && !countsAgainstText(a, b):
 		return strings.Compare(a, b), nil
-	case both(freeText, fraction) && len(a) == len(b): // codes of one width, such as 0f and 10
+	case both(freeText, fraction) && haveOneWidth(a, b): // codes of one width, such as 0f and 10
 		return strings.Compare(a, b), nil
 	case both(localNumber) && haveOneForm(a, b):
 		return strings.Compare(a, b), nil
@@ -85,13 +85,13 @@ func (o *Order) read(text string) meaning {
 		return meaning{kind: freeText}
 	case isNumber:
 		return meaning{kind: fraction, text: plain}
-	case isIdentifier(text): // it saves the slow checks below
+	case isIdentifier(text) && !timeInOneWord.MatchString(text): // it saves the slow checks below
 		return meaning{kind: freeText}
 	}
 	if m, ok := o.readTime(text); ok {
 		return m
 	}
-	if unsortedTime.MatchString(text) {
+	if unsortedTime.MatchString(text) || timeInOneWord.MatchString(text) {
 		return meaning{kind: localDate}
 	}
 	switch k := o.values.classify(text); k {
@@ -105,15 +105,18 @@ func (o *Order) read(text string) meaning {
 
 // unsortedTime matches times that are not read, and whose text has another order.
 var unsortedTime = regexp.MustCompile(`(?i)^(?:` +
-	`\d\d?[-/](?:19|20)\d\d$|` + // a month or a week before its year
+	`\d\d?(?:[-/](?:19|20)|/)\d\d$|` + // a month or a week before its year
 	`(?:mon|tue|wed|thu|fri|sat|sun)\pL*,? .*\d:\d\d|` + // mail and HTTP
-	`(?:\d+[-/. ]+)?` + monthName + `[-/, ]+\d|` + // Feb 2026, and the logs of Unix and web servers
+	`(?:\d+[-/. ]+)?` + monthName + `[-/., ]+\d|` + // Feb 2026, and the logs of Unix and web servers
 	`\d\d?[:\d.]*\pZ?[ap]\.?m\b)`)
+
+// timeInOneWord matches such times if they begin like identifiers: 31DEC2025, Q4-2025 and 9AM.
+var timeInOneWord = regexp.MustCompile(`(?i)^(?:\d\d?` + monthName + `\d+(?::|$)|q[1-4]\W\d+$|\d\d?[ap]m$)`)
 
 // countsAgainstText reports whether two texts first differ in a number that gives them the other order, as in v9 and
 // v10, or in PostgreSQL's positions 0/FF and 0/A00. Texts of one width are codes, whose digits are no numbers.
 func countsAgainstText(a, b string) bool {
-	if len(a) == len(b) {
+	if haveOneWidth(a, b) {
 		return false
 	}
 	const decimal = "0123456789"
@@ -121,6 +124,11 @@ func countsAgainstText(a, b string) bool {
 	textOrder := strings.Compare(a, b)
 	return hasDigits && (compareCounts(a, b, decimal) == -textOrder ||
 		compareCounts(a, b, decimal+"abcdefABCDEF") == -textOrder)
+}
+
+// haveOneWidth reports whether two texts are equally long, and so are their first words.
+func haveOneWidth(a, b string) bool {
+	return len(a) == len(b) && len(firstWord(a)) == len(firstWord(b))
 }
 
 // compareCounts compares the runs of some digits in which two texts first differ. It returns 0 if a text has none.
@@ -140,14 +148,18 @@ func compareCounts(a, b, digits string) int {
 	return cmp.Or(cmp.Compare(len(first), len(second)), strings.Compare(first, second))
 }
 
-// isIdentifier reports whether the first word of a text has both letters and digits, as in most UUIDs and hashes. No
-// time begins so.
+// isIdentifier reports whether the first word of a text has both letters and digits, as in most UUIDs and hashes.
 func isIdentifier(text string) bool {
+	word := firstWord(text)
+	return strings.ContainsFunc(word, unicode.IsLetter) && strings.ContainsFunc(word, unicode.IsDigit)
+}
+
+func firstWord(text string) string {
 	endsWord := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	if end := strings.IndexFunc(text, endsWord); end >= 0 {
-		text = text[:end]
+		return text[:end]
 	}
-	return strings.ContainsFunc(text, unicode.IsLetter) && strings.ContainsFunc(text, unicode.IsDigit)
+	return text
 }
 
 func (o *Order) readTime(text string) (meaning, bool) {

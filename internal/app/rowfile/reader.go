@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,9 +64,10 @@ type Reader struct {
 	last   int64 // rows in the last batch
 	keep   bool  // the sources will be read again
 
-	unclear error         // see Unclear
-	uses    fieldUses     // as Columns has found them
-	keys    []*keyCounter // likewise
+	unclear   error         // see Unclear
+	unrelated error         // see Unrelated
+	uses      fieldUses     // as Columns has found them
+	keys      []*keyCounter // likewise
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -113,6 +115,7 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 	c.uses = usesOf(c.known)
 	r.uses = c.uses
 	for i, in := range r.inputs {
+		c.names = nil
 		err := in.read(ctx, true, func(d decoder) error { return d.describe(c) })
 		if err == nil && in.spool != nil && i < len(r.inputs)-1 { // the writer of this pipe may write the next one, too
 			err = in.spool.copyAll()
@@ -122,6 +125,10 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", in.Name, err)
+		}
+		if r.unrelated == nil && len(c.names) > 0 && !slices.ContainsFunc(c.names, c.known.has) {
+			r.unrelated = fmt.Errorf("%s: %w, and begins with the column %.60q: if it is the right input, name a new "+
+				"column with --schema, or add --no-header for CSV without a header", in.Name, errNoColumns, c.names[0])
 		}
 	}
 	if err := c.compareKeys(); err != nil {
@@ -140,6 +147,9 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 
 // Unclear returns the error about unclear types that Columns has withheld because of IgnoreExtra, or nil.
 func (r *Reader) Unclear() error { return r.unclear }
+
+// Unrelated returns an error if Columns has met a source without any known column, such as a server's error message.
+func (r *Reader) Unrelated() error { return r.unrelated }
 
 var errStopped = errors.New("the caller stopped the iteration")
 

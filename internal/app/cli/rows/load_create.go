@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -32,7 +31,7 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 			return err
 		}
 	}
-	if err := l.checkRelated(); err != nil {
+	if err := l.input.Unrelated(); err != nil && l.table != nil {
 		return err
 	}
 	if l.table != nil && !l.DryRun {
@@ -59,23 +58,6 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 		l.out.RowsInserted = l.input.Count()
 		return nil
 	})
-}
-
-// checkRelated refuses an input that has only unexpected columns, such as a server's error message, or CSV without a
-// header.
-func (l *load) checkRelated() error {
-	if l.table == nil || l.columns.NumFields() == 0 { // an input without columns has no rows
-		return nil
-	}
-	expected := slices.Concat(l.tableColumns(), l.declared)
-	for _, f := range l.columns.Fields() {
-		if base.HasColumn(expected, f.Name) {
-			return nil
-		}
-	}
-	return fmt.Errorf("the input has none of the table's columns, and begins with the column %.60q: "+
-		"if it is the right input, name a new column with --schema, or add --no-header for CSV without a header",
-		l.columns.Field(0).Name)
 }
 
 func conforms(rules *datafile.Table, batch arrow.RecordBatch) error {

@@ -17,7 +17,7 @@ import (
 
 var (
 	likeSQL = regexp.MustCompile(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
-		`current_(?:date|timestamp)|(?:date|timestamp) '.*'|case\s.*\sthen\s.*\send)$`)
+		`current_(?:date|timestamp)|(?:date|timestamp) '.*'|case\b.*\swhen\s.*\sthen\s.*\send)$`)
 	// separator matches what people put between assignments. Spaces and & are left out: logs and URLs have them.
 	separator = regexp.MustCompile(`(?i)[,;]|\sAND\s`)
 )

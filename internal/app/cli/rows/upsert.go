@@ -42,8 +42,8 @@ such values, add --partial. To erase them, add --partial=false. Lists and maps a
 whole, so --partial keeps no field in them. If only some JSON objects have a key, it is NULL in the
 others of their file. With --partial, that is an error: to erase a value, give it as null.
 
-NOT NULL and constraints apply only to the rows that are written. A delete needs only its key,
-and a value for --order-by if another row of the input has that key, or with --keep-newer.
+NOT NULL and constraints apply only to the rows that are written. A delete needs only its key. It
+also needs a value for --order-by if the input writes that key, too, or with --keep-newer.
 
 --order-by orders strings such as "9" and "2026-01-31T12:00:00+01:00" as numbers and times. It
 fails if two values of a key can't be compared. To order them as text, add --schema 'COLUMN string'.`,
@@ -106,14 +106,13 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 		return err
 	}
 	defer batch.Release()
-	f.chooseOrder(l)
+	if err := f.chooseOrder(l, batch); err != nil {
+		return err
+	}
 	if err := f.checkUnevenFields(ctx, l, batch); err != nil {
 		return err
 	}
 	if err := f.checkGaps(ctx, l, batch); err != nil {
-		return err
-	}
-	if err := f.checkOrderOfDeletes(batch); err != nil {
 		return err
 	}
 	if l.table == nil || l.DryRun {
@@ -152,46 +151,6 @@ func (f *upsertFlags) explain(l *load, batch arrow.RecordBatch, err error) error
 func (f *upsertFlags) deletes(batch arrow.RecordBatch) func(row int) bool {
 	deleted, ok := columnNamed(batch, f.o.Deleted).(*array.Boolean)
 	return func(row int) bool { return ok && deleted.IsValid(row) && deleted.Value(row) }
-}
-
-// checkOrderOfDeletes refuses a delete that would be ignored only because it has no value for --order-by.
-func (f *upsertFlags) checkOrderOfDeletes(batch arrow.RecordBatch) error {
-	order := columnNamed(batch, f.o.OrderBy)
-	if order == nil {
-		return nil
-	}
-	deletes := f.deletes(batch)
-	var unordered []int
-	for row := range order.Len() {
-		if order.IsNull(row) && deletes(row) {
-			unordered = append(unordered, row)
-		}
-	}
-	if len(unordered) == 0 {
-		return nil
-	}
-	keys := columnsOf(batch, f.o.Keys)
-	defer keys.Release()
-	key := keyWithValue(keys, unordered, order)
-	if f.o.KeepNewer { // the rows of the table take part
-		key = keyText(keys, unordered[0])
-	}
-	if key == "" {
-		return nil
-	}
-	return fmt.Errorf("the delete of the key %s has no value for %s, so any other row with that key would win: "+
-		"give it one", key, schema.QuoteName(f.o.OrderBy))
-}
-
-// chooseOrder orders strings by their meaning, because JSON has no other way to write a time, and tables that were
-// created from JSON store it so. Only --schema asks for the order of the text.
-func (f *upsertFlags) chooseOrder(l *load) {
-	isText := func(field arrow.Field) bool {
-		return strings.EqualFold(field.Name, f.o.OrderBy) && field.Type.ID() == arrow.STRING
-	}
-	if !slices.ContainsFunc(l.declared, isText) {
-		f.o.CompareText = l.input.Order(f.o.OrderBy).Compare
-	}
 }
 
 // chooseKey uses the declared key if --key is missing: that of the table, or of the table that will be created.
@@ -258,12 +217,16 @@ func (f *upsertFlags) chooseColumns(ctx context.Context, l *load) error {
 	if len(chosen) == 0 { // JSON lines without a row
 		return nil
 	}
-	for _, name := range append([]string{f.o.OrderBy, f.o.Deleted}, f.o.Keys...) {
+	for _, name := range append([]string{f.o.Deleted}, f.o.Keys...) {
 		if name != "" && !base.HasColumn(chosen, name) {
-			return fmt.Errorf("the input has no column %s", schema.QuoteName(name))
+			return noColumn(name)
 		}
 	}
 	return nil
+}
+
+func noColumn(name string) error {
+	return fmt.Errorf("the input has no column %s", schema.QuoteName(name))
 }
 
 // checkAndCreate tries the upsert in memory, and then creates the table unless it exists or this is a dry run. So bad

@@ -42,7 +42,7 @@ func (f *upsertFlags) checkUnevenFields(ctx context.Context, l *load, batch arro
 	return nil
 }
 
-// checkGaps returns an error if a row would lose its value in a column that its whole file lacks. The upsert itself
+// checkGaps returns an error if a row could lose its value in a column that its whole file lacks. The upsert itself
 // can't see that, because the batch has the column.
 func (f *upsertFlags) checkGaps(ctx context.Context, l *load, batch arrow.RecordBatch) error {
 	if f.o.EraseMissing || f.o.InsertOnly || l.table == nil {
@@ -51,15 +51,15 @@ func (f *upsertFlags) checkGaps(ctx context.Context, l *load, batch arrow.Record
 	keys := columnsOf(batch, f.o.Keys)
 	defer keys.Release()
 	deletes := f.deletes(batch)
-	ordinary := l.lacking(keys.Schema())
+	erasable := l.lacking(keys.Schema()) // the table's other columns, except those that it computes
 	for _, gap := range l.input.Gaps(batch.Schema()) {
 		name := schema.QuoteName(batch.ColumnName(gap.Column))
-		if !slices.Contains(ordinary, name) {
+		if !slices.Contains(erasable, name) {
 			continue
 		}
 		var rows []int
 		for row := gap.First; row < gap.End; row++ {
-			if batch.Column(gap.Column).IsNull(row) && !deletes(row) { // a directory may have given a value
+			if !deletes(row) {
 				rows = append(rows, row)
 			}
 		}
@@ -68,8 +68,8 @@ func (f *upsertFlags) checkGaps(ctx context.Context, l *load, batch arrow.Record
 			return l.explain(err, 0)
 		}
 		if key != "" {
-			return fmt.Errorf("%s: its written rows lack the column %s, and the key %s would lose its value: "+
-				"give them that column, or add --partial=false to erase the value", gap.Source, name, key)
+			return fmt.Errorf("%s: its rows, apart from deletes, lack the column %s, and the key %s could lose its "+
+				"value: give them that column, or add --partial=false to erase the value", gap.Source, name, key)
 		}
 	}
 	return nil
@@ -114,7 +114,7 @@ func (f *upsertFlags) keyThatLoses(
 		}
 	}
 	if f.o.OrderBy != "" { // otherwise no key has two rows
-		if key := keyWithValue(keys, nulls, field.values); key != "" {
+		if key := keyWithRival(keys, nulls, field.values.IsValid); key != "" {
 			return key, nil
 		}
 	}
@@ -150,14 +150,14 @@ func (f *upsertFlags) keyWithStoredValue(
 	return "", nil
 }
 
-// keyWithValue returns the key of one of some rows if another row with that key has a value, or else "".
-func keyWithValue(keys arrow.RecordBatch, rows []int, values arrow.Array) string {
+// keyWithRival returns the key of one of some rows if another row with that key is a rival, or else "".
+func keyWithRival(keys arrow.RecordBatch, rows []int, isRival func(row int) bool) string {
 	wanted := map[string]bool{}
 	for _, row := range rows {
 		wanted[keyText(keys, row)] = true
 	}
-	for row := range values.Len() {
-		if values.IsValid(row) && wanted[keyText(keys, row)] {
+	for row := range int(keys.NumRows()) {
+		if isRival(row) && wanted[keyText(keys, row)] {
 			return keyText(keys, row)
 		}
 	}

@@ -1,0 +1,72 @@
+package rows
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// chooseOrder prepares --order-by. It orders strings by their meaning, because JSON has no other way to write a time,
+// and tables that were created from JSON store it so. Only --schema asks for the order of the text.
+func (f *upsertFlags) chooseOrder(l *load, batch arrow.RecordBatch) error {
+	if f.o.OrderBy == "" {
+		return nil
+	}
+	order := columnNamed(batch, f.o.OrderBy)
+	if order == nil {
+		return f.dropOrder(batch)
+	}
+	isText := func(field arrow.Field) bool {
+		return strings.EqualFold(field.Name, f.o.OrderBy) && field.Type.ID() == arrow.STRING
+	}
+	if !slices.ContainsFunc(l.declared, isText) {
+		f.o.CompareText = l.input.Order(f.o.OrderBy).Compare
+	}
+	if key := f.keyOfIgnoredDelete(batch, order); key != "" {
+		return fmt.Errorf("the delete of the key %s has no value for %s, so any other row with that key would win: "+
+			"give it one", key, schema.QuoteName(f.o.OrderBy))
+	}
+	return nil
+}
+
+// dropOrder lets an input lack the column of --order-by if it only deletes, because no order changes its result.
+func (f *upsertFlags) dropOrder(batch arrow.RecordBatch) error {
+	deletes := f.deletes(batch)
+	for row := range int(batch.NumRows()) {
+		if !deletes(row) || f.o.KeepNewer {
+			return noColumn(f.o.OrderBy)
+		}
+	}
+	f.o.OrderBy = ""
+	f.o.KeepNewer = false
+	return nil
+}
+
+// keyOfIgnoredDelete returns the key of a delete that could lose only because it has no value in a column, or else "".
+func (f *upsertFlags) keyOfIgnoredDelete(batch arrow.RecordBatch, order arrow.Array) string {
+	deletes := f.deletes(batch)
+	texts, isText := order.(*array.String)
+	hasOrder := func(row int) bool {
+		return order.IsValid(row) && (!isText || strings.TrimSpace(texts.Value(row)) != "")
+	}
+	var unordered []int
+	for row := range order.Len() {
+		if deletes(row) && !hasOrder(row) {
+			unordered = append(unordered, row)
+		}
+	}
+	if len(unordered) == 0 {
+		return ""
+	}
+	keys := columnsOf(batch, f.o.Keys)
+	defer keys.Release()
+	if f.o.KeepNewer { // the rows of the table take part
+		return keyText(keys, unordered[0])
+	}
+	return keyWithRival(keys, unordered, func(row int) bool { return hasOrder(row) && !deletes(row) })
+}
