@@ -168,6 +168,7 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 		s.run(upsert+"n.jsonl id.jsonl --ignore-extra", exitError, `only 0 of 1 rows have the key "n"`)
 		s.run(upsert+"ones.jsonl --deleted gone", exitError, `only 1 of 2 rows have the key "n"`)
 		s.run(upsert+"first.jsonl", exitError, "the field s.a", "id = 1")
+		s.run(upsert+"fields.jsonl --insert-only", exitDone)
 		s.run(upsert+"harmless.jsonl", exitDone)
 		s.run(upsert+"apart.jsonl --order-by at", exitDone)
 	}
