@@ -102,7 +102,7 @@ func TestFilesOfUsersStay(t *testing.T) {
 	s.run("clean t --orphans", exitUsage, "add --files")
 	s.run("clean t --files --orphans --dry-run --json", exitDone, `"bytes":1,"names":["`+orphanName+`"]`, kept)
 	s.run("vacuum t --orphans", exitDone, "2 foreign files are kept", "notes.txt", "deleted 1 file")
-	s.run("clean t --files --orphans --yes --json", exitDone, `"data":{"files":0,`, `"foreign":[`+kept)
+	s.run("clean t --files --orphans --yes --json", exitDone, `"data":{"files":0,`, `"foreign":[`+kept, `"kept":[`+kept)
 }
 
 func TestURLsAndOccupiedDirectories(t *testing.T) {

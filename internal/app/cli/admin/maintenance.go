@@ -93,6 +93,8 @@ type dataJSON struct {
 	Names []string `json:"names,omitempty"`
 	// Foreign are the unused files that may belong to something other than the table. They stay.
 	Foreign []string `json:"foreign,omitempty"`
+	// Kept are those of Foreign that no Delta writer would make.
+	Kept []string `json:"kept,omitempty"`
 	// Orphans are those of Foreign that --orphans would delete.
 	Orphans []string `json:"orphans,omitempty"`
 
@@ -225,10 +227,11 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 
 // newDataJSON describes unused files. spared are the names that were taken off their list.
 func newDataJSON(unused *maintenance.Unused, spared []string) dataJSON {
-	out := dataJSON{Files: int64(len(unused.Files)), Foreign: slices.Clone(spared), Orphans: spared}
+	out := dataJSON{Files: int64(len(unused.Files)), Orphans: spared}
 	for _, e := range unused.Kept {
-		out.Foreign = append(out.Foreign, e.Name)
+		out.Kept = append(out.Kept, e.Name)
 	}
+	out.Foreign = slices.Concat(out.Kept, spared)
 	slices.Sort(out.Foreign)
 	for _, e := range unused.Files {
 		out.Names = append(out.Names, e.Name)
