@@ -21,8 +21,8 @@ const nextRowTime = time.Second
 const (
 	setPruning = "Set --prune-by-snapshot, unless the snapshot has a filter"
 
-	partOfSnapshot = "the sink has missed the beginning of a snapshot, so the table may keep rows that the source has " +
-		"deleted. Set --prune-by-snapshot, and take another one"
+	partOfSnapshot = "the sink has missed the beginning of a snapshot, so the table may keep rows that the source " +
+		"has deleted. Set --prune-by-snapshot, and take another one"
 )
 
 func staleRowsOf(s snapshotNote) doubt {

@@ -24,7 +24,8 @@ func TestCleanDeletesTheOtherFilesAndFails(t *testing.T) {
 	if os.WriteFile("t/held=1/probe", nil, 0o600) == nil {
 		t.Skip("this user may change any directory")
 	}
-	s.run("clean t --files --orphans --yes", exitError, "deleted 1 file, but not all", "held=1", "check the permissions")
+	s.run("clean t --files --orphans --yes", exitError,
+		"deleted 1 file, but not all", "held=1", "check the permissions")
 	if slices.Contains(s.files(), "t/"+orphanName) {
 		t.Error("the other file is still there")
 	}

@@ -65,7 +65,7 @@ func TestCallBehindAQueueNamesTheCause(t *testing.T) {
 		"silent store":              {[]step{{forPause, 100, true}, {cause: forRequest, millis: 60}}, forRequest.Text},
 		"next group sees the end":   {[]step{left, {cause: forPause, millis: 10}, {millis: 10}}, nothing},
 		"next group leaves, too":    {[]step{left, {forPause, 800, true}, {forTurn, 900, false}}, forPause.Text},
-		"short wait":                {[]step{left, {forPause, 1, true}, {cause: forRequest, millis: 20}}, forPause.Text},
+		"short wait":                {[]step{left, {forPause, 1, true}, {forRequest, 20, false}}, forPause.Text},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
