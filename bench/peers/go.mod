@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/apache/arrow-go/v18 v18.9.0
-	github.com/deltaskip/deltaskip v0.0.0-20270105202602-5239ea8659b1
+	github.com/deltaskip/deltaskip v0.0.0-20270106062310-1430d8cfa239
 	github.com/parquet-go/parquet-go v0.34.0
 )
 
@@ -93,7 +93,7 @@ require (
 	github.com/bits-and-blooms/bitset v1.24.4 // indirect
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20270105202602-5239ea8659b1
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20270106062310-1430d8cfa239
 	github.com/google/flatbuffers v25.12.19+incompatible // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/klauspost/compress v1.21.0 // indirect
