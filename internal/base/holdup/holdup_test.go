@@ -26,6 +26,7 @@ type step struct {
 func explanation(t *testing.T, steps []step) string {
 	var queue Record
 	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	ctx, call := Track(ctx, nil)
 	defer call.End()
 	behind := Behind(ctx, &queue)
