@@ -4,8 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 [ -x .servers/venv/bin/python ] || python3 -m venv .servers/venv
-.servers/venv/bin/pip install --quiet 'moto[server,s3,dynamodb]==5.2.5'
-npm install --silent --no-fund --no-audit --prefix .servers azurite@3.37.0
+.servers/venv/bin/pip install --quiet 'moto[server,s3,dynamodb]==5.2.7'
+npm install --silent --no-fund --no-audit --prefix .servers azurite@3.38.0
 if command -v micromamba >/dev/null; then
 	[ -x .servers/conda/bin/weed ] || micromamba create --yes --quiet --prefix .servers/conda --channel conda-forge minio-server seaweedfs
 else

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Apache Kafka for tests and benchmarks: one node on 127.0.0.1. It needs Java 17 and Maven.
+# Apache Kafka for tests and benchmarks: one node on 127.0.0.1. It needs Java 25 and Maven.
 #
 #   broker.sh                        downloads it from Maven Central to .broker
 #   broker.sh DIR PORT OTHER_PORT    runs it with its data in DIR, which may be that of an earlier run

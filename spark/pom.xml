@@ -5,13 +5,13 @@
   <artifactId>spark-tests</artifactId>
   <version>1</version>
   <properties>
-    <aws.version>2.59.7</aws.version>
+    <aws.version>2.61.10</aws.version>
   </properties>
   <dependencies>
     <dependency>
       <groupId>io.delta</groupId>
-      <artifactId>delta-spark_4.1_2.13</artifactId>
-      <version>4.4.0</version>
+      <artifactId>delta-spark_4.3_2.13</artifactId>
+      <version>4.5.0</version>
       <exclusions>
         <exclusion>
           <groupId>org.apache.spark</groupId>
@@ -22,7 +22,7 @@
     <dependency>
       <groupId>org.apache.hadoop</groupId>
       <artifactId>hadoop-aws</artifactId>
-      <version>3.4.2</version>
+      <version>3.5.0</version>
       <exclusions>
         <!-- The bundle has the clients of all services: 600 MB. -->
         <exclusion>

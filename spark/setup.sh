@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Installs what the tests with Spark need: Spark, Delta Lake and the log store. It needs Java 17 and Maven.
-# The test of the lock table also needs an argument: a checkout of github.com/delta-io/delta at v4.4.0.
+# Installs what the tests with Spark need: Spark, Delta Lake and the log store. It needs Java 25 and Maven.
+# The test of the lock table also needs an argument: a checkout of github.com/delta-io/delta at v4.5.0.
 set -euo pipefail
 delta=${1:+$(realpath "$1")}
 cd "$(dirname "$0")"
 [ -x .venv/bin/python ] || python3 -m venv .venv
-.venv/bin/pip install --quiet pyspark==4.1.0
+.venv/bin/pip install --quiet pyspark==4.3.0
 mvn --quiet --batch-mode dependency:copy-dependencies -DoutputDirectory=.jars -DincludeScope=runtime
 mvn --quiet --batch-mode --file logstore package
 cp logstore/target/delta-s3-logstore.jar .jars

@@ -77,7 +77,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        go: ["1.26", stable] # the oldest that the README promises, and the newest
+        go: ["1.27", stable] # the oldest that the README promises, and the newest
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup

@@ -30,7 +30,7 @@ install_python() {
 }
 
 install_spark() {
-	pip_install pyspark==4.1.0
+	pip_install pyspark==4.3.0
 	mvn --quiet --batch-mode --file spark dependency:copy-dependencies -DoutputDirectory=jars -DincludeScope=runtime
 	mvn --quiet --batch-mode --file ../../spark/logstore package
 	cp ../../spark/logstore/target/delta-s3-logstore.jar spark/jars

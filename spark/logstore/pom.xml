@@ -5,6 +5,7 @@
   <artifactId>delta-s3-logstore</artifactId>
   <version>1</version>
   <properties>
+    <!-- The jar runs inside Spark, so it is built for the oldest Java, Delta Lake and Hadoop that README.md allows. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>

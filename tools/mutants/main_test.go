@@ -44,7 +44,7 @@ func newCheckout(t *testing.T) (work string) {
 	t.Cleanup(func() { os.RemoveAll(top) })
 	check(t, os.Chmod(top, 0o755))
 	t.Chdir(t.TempDir())
-	check(t, writeFile("go.mod", []byte("module m\n\ngo 1.26\n")))
+	check(t, writeFile("go.mod", []byte("module m\n\ngo 1.27\n")))
 	check(t, writeFile("rules/rules.go", []byte(rules)))
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	for _, args := range []string{"init", "add .", "-c user.name=test -c user.email=test@example.com commit -m rules"} {

@@ -20,7 +20,7 @@ const rootAlias = `import "` + module + `/change"; type UpsertOptions = change.O
 // writeModule writes a module whose packages have one file each, and returns its folder.
 func writeModule(t *testing.T, packages map[string]string) string {
 	dir := t.TempDir()
-	files := map[string]string{"go.mod": "module " + module + "\ngo 1.26.0\n"}
+	files := map[string]string{"go.mod": "module " + module + "\ngo 1.27.0\n"}
 	for folder, text := range packages {
 		files[folder+"/a.go"] = "package " + filepath.Base("deltaskip/"+strings.TrimPrefix(folder, ".")) + "\n" + text
 	}

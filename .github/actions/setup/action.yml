@@ -6,7 +6,7 @@ inputs:
     required: true
   go:
     description: The version of Go, of which the newest patch is installed.
-    default: oldstable # govulncheck needs a Go that is still supported
+    default: "1.27" # the oldest that the README promises
   servers:
     description: Whether the job needs Python, Java, Node.js and micromamba.
     default: "false"
@@ -30,15 +30,15 @@ runs:
     - if: inputs.servers == 'true'
       uses: actions/setup-python@v6
       with:
-        python-version: "3.11"
+        python-version-file: .python-version
     - if: inputs.servers == 'true'
       uses: actions/setup-java@v5
       with:
         distribution: temurin
-        java-version: "17"
+        java-version: "25"
     - if: inputs.servers == 'true'
       uses: actions/setup-node@v5
       with:
-        node-version: "22"
+        node-version: "26"
     - if: inputs.servers == 'true'
       uses: mamba-org/setup-micromamba@v3

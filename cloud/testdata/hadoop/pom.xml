@@ -9,7 +9,7 @@
     <dependency>
       <groupId>org.apache.hadoop</groupId>
       <artifactId>hadoop-client-minicluster</artifactId>
-      <version>3.4.2</version>
+      <version>3.5.0</version>
     </dependency>
     <dependency> <!-- was part of Java 8 -->
       <groupId>javax.xml.bind</groupId>
