@@ -109,7 +109,7 @@ func FuzzPath(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, element := range strings.Split(name, "/") {
+		for element := range strings.SplitSeq(name, "/") {
 			if element == "" || element == "." || element == ".." {
 				t.Errorf("%q leads to %q", path, name)
 			}

@@ -106,7 +106,7 @@ func checkChangedBytes(t *testing.T, text string) {
 	layout := newLayout(t, "x long, s string, b boolean")
 	for at := range len(text) {
 		texts := []string{text, text[:at], text[:at] + text[at+1:]}
-		for _, c := range strings.Split("0 1 - + . e E , : / } { \" \\ \x1f \x00 \xff !", " ") {
+		for c := range strings.SplitSeq("0 1 - + . e E , : / } { \" \\ \x1f \x00 \xff !", " ") {
 			texts = append(texts, text[:at]+c+text[at+1:], text[:at]+c+text[at:])
 		}
 		behind := text[at:] + text

@@ -228,8 +228,7 @@ func (g *commitGroup) checkAgainst(ctx context.Context, from int64, winners iter
 	duration := g.c.o.Clock.Now().Sub(start)
 	var failure error
 	for _, m := range slices.Clone(g.members) {
-		var landed *landedError
-		if errors.As(m.err, &landed) {
+		if landed, ok := errors.AsType[*landedError](m.err); ok {
 			g.answerFound(ctx, m, landed)
 			continue
 		}

@@ -215,8 +215,8 @@ func populate(v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.Zero(v.Type().Key()), element)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			populate(v.Field(i))
+		for _, field := range v.Fields() {
+			populate(field)
 		}
 	}
 }

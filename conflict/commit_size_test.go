@@ -59,7 +59,7 @@ func TestAGroupThatIsTooLargeIsCommittedInOrder(t *testing.T) {
 		g := o.limited(o.sizeAlone(txnOf("a", 2000)))
 		sizes := map[string]int{"a": 2000, "b": 0, "c": 0, "d": 0, "e": 2001, "f": 2000, "g": 0, "h": 0}
 		var members []*member
-		for _, id := range strings.Split("abcdefgh", "") {
+		for id := range strings.SplitSeq("abcdefgh", "") {
 			members = append(members, queued(t, g, txnOf(id, sizes[id])))
 		}
 

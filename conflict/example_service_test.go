@@ -84,8 +84,7 @@ func ExampleConflict() {
 		return
 	}
 	_, err = committer.Commit(ctx, txn)
-	var c *conflict.Conflict
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[*conflict.Conflict](err); ok {
 		fmt.Println(c.Kind, c.Reason)
 		fmt.Println("version", c.Winner.Version, "added", c.Path, "with", c.Ranges)
 		fmt.Println("read", c.Read, "was", c.Predicate)

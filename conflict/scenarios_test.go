@@ -293,7 +293,7 @@ func (m tableText) line(properties string) string {
 		}
 	}
 	var fields []string
-	for _, c := range strings.Split(columns, ", ") {
+	for c := range strings.SplitSeq(columns, ", ") {
 		words := append(strings.Fields(c), "{}")
 		fields = append(fields, fmt.Sprintf(`{"name":%q,"type":%q,"nullable":true,"metadata":%s}`,
 			words[0], words[1], words[2]))

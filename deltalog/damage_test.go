@@ -410,8 +410,7 @@ func ask(ctx context.Context, store logstore.Store, o deltalog.SnapshotOptions) 
 	}
 	slices.Sort(lines)
 	if err := s.Validate(ctx); err != nil {
-		var differs *deltalog.ChecksumError
-		if !errors.As(err, &differs) {
+		if _, ok := errors.AsType[*deltalog.ChecksumError](err); !ok {
 			return answer{err: err}
 		}
 	}

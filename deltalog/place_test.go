@@ -119,8 +119,7 @@ func TestAfter(t *testing.T) {
 		{"another table", map[string]int{"0": 0, "1": 1}, "", "[3]"},
 	} {
 		files, err := logOf(t, tt.files).After(t.Context(), 3)
-		var gap *GapError
-		if errors.As(err, &gap) {
+		if gap, ok := errors.AsType[*GapError](err); ok {
 			if got := fmt.Sprint(gap.Missing); got != tt.missing || gap.CleanedUp != (tt.name != "another table") {
 				t.Errorf("%s: %+v", tt.name, gap)
 			}

@@ -379,8 +379,7 @@ func TestNeverLessThanOthers(t *testing.T) {
 
 func checkHolds(t *rapid.T, n *node, p *predicate.Predicate, row testRow) {
 	got, err := p.Eval(row)
-	var doubt *predicate.UnsupportedError
-	if errors.As(err, &doubt) {
+	if _, ok := errors.AsType[*predicate.UnsupportedError](err); ok {
 		return
 	}
 	if err != nil {

@@ -129,8 +129,7 @@ func TestBindingAgainstSpark(t *testing.T) {
 func binding(sql string, table *schema.Table) string {
 	filter, isFilter := strings.CutPrefix(sql, "WHERE ")
 	e, err := Parse(filter, ParseOptions{})
-	var syntax *SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*SyntaxError](err); ok {
 		return "!" + syntax.Class
 	}
 	env := Env{Now: time.Date(2024, 2, 29, 12, 0, 0, 0, time.UTC)}

@@ -158,10 +158,8 @@ func exactly(k schema.Kind) param {
 // oneOf accepts each of the kinds unchanged. It casts any other type to the first kind that supports the cast.
 func oneOf(kinds ...schema.Kind) param {
 	return func(t schema.Type) (schema.Type, bool) {
-		for _, k := range kinds {
-			if t.Kind == k {
-				return t, true
-			}
+		if slices.Contains(kinds, t.Kind) {
+			return t, true
 		}
 		for _, k := range kinds {
 			if c, ok := exactly(k)(t); ok {

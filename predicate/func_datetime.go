@@ -338,7 +338,7 @@ var datePartNames = func() map[string]string {
 		"dayofyear": "DOY", "hour": "HOUR H HOURS HR HRS", "minute": "MINUTE M MIN MINS MINUTES",
 		"second": "SECOND S SEC SECONDS SECS",
 	} {
-		for _, s := range strings.Fields(spellings) {
+		for s := range strings.FieldsSeq(spellings) {
 			names[s] = name
 		}
 	}
@@ -705,8 +705,7 @@ func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 func nullOnError(eval evalFunc) evalFunc {
 	return func(env *Env, a []Value, t schema.Type) (Value, error) {
 		v, err := eval(env, a, t)
-		var failed *EvalError
-		if errors.As(err, &failed) {
+		if _, ok := errors.AsType[*EvalError](err); ok {
 			return NullOf(t), nil
 		}
 		return v, err

@@ -35,7 +35,7 @@ var opaqueResults = func() map[string]schema.Kind {
 func opaqueFunctions() []Function {
 	var functions []Function
 	add := func(names string, f Function) {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			f.Name = name
 			functions = append(functions, f)
 		}

@@ -72,8 +72,7 @@ func TestBindOpaqueFunctions(t *testing.T) {
 		}
 		got := ""
 		p, err := Bind(e, table, Env{})
-		var rejected *BindError
-		if errors.As(err, &rejected) {
+		if rejected, ok := errors.AsType[*BindError](err); ok {
 			got = rejected.Class
 		} else if err == nil {
 			var visit func(Expr)

@@ -3,6 +3,7 @@ package predicate
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,10 +81,5 @@ func isSorted(e Expr) bool {
 	if in, ok := e.(*In); ok && in.sorted != nil || sortedKeys(e) {
 		return true
 	}
-	for _, child := range e.Children() {
-		if isSorted(child) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.Children(), isSorted)
 }

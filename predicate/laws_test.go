@@ -158,8 +158,7 @@ func TestTextReadsBack(t *testing.T) {
 		env := &Env{Zone: rapid.SampledFrom(testZones).Draw(t, "zone")}
 		v := genValue(t, typ)
 		text, err := CastValue(v, stringType, env)
-		var doubt *UnsupportedError
-		if errors.As(err, &doubt) {
+		if _, ok := errors.AsType[*UnsupportedError](err); ok {
 			t.Skip(err)
 		}
 		if err != nil {

@@ -16,8 +16,7 @@ import (
 // printed parses and prints an expression. It returns the error class if parsing fails.
 func printed(sql string) string {
 	e, err := Parse(sql, ParseOptions{})
-	var syntax *SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*SyntaxError](err); ok {
 		return "!" + syntax.Class
 	}
 	if err != nil {
@@ -212,8 +211,7 @@ func TestLimits(t *testing.T) {
 		"length":      "a = '" + strings.Repeat("x", 16<<20) + "'",
 	} {
 		_, err := Parse(sql, ParseOptions{})
-		var syntax *SyntaxError
-		if !errors.As(err, &syntax) {
+		if _, ok := errors.AsType[*SyntaxError](err); !ok {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -406,9 +404,8 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q prints for people as %q, which reads as %v, %v", sql, Text(e), back, err)
 		}
 		p, err := Bind(e, table, Env{})
-		var rejected *BindError
 		if err != nil {
-			if !errors.As(err, &rejected) {
+			if _, ok := errors.AsType[*BindError](err); !ok {
 				t.Fatalf("%q: %v", sql, err)
 			}
 			return

@@ -201,8 +201,7 @@ func (p *parser) interval() (Expr, error) {
 		}
 	}
 	v, err := intervalValue(parts)
-	var invalid *intervalError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*intervalError](err); ok {
 		return nil, p.fail(invalid.class, start, "%s", invalid.message)
 	}
 	return &Literal{Value: v}, err

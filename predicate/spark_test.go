@@ -72,8 +72,7 @@ func nearlyEqual(got, want string) bool {
 func answer(sql string, table *schema.Table, env *Env) string {
 	e, err := Parse(sql, ParseOptions{})
 	if err != nil {
-		var syntax *SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*SyntaxError](err); ok {
 			return "-\t!" + syntax.Class
 		}
 		return "?\t" + err.Error()

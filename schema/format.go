@@ -3,6 +3,7 @@ package schema
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -47,9 +48,7 @@ func (f *Field) metadata() map[string]any {
 	if f.Type.Kind.Container() && f.Type.hasLengths() {
 		values[charVarcharKey] = spell(f.Type, f.MaxLength(), f.Char > 0)
 	}
-	for key, value := range f.Metadata {
-		values[key] = value
-	}
+	maps.Copy(values, f.Metadata)
 	return values
 }
 

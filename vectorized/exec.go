@@ -426,8 +426,7 @@ func (r *execution) partitions(dst, files []uint64) error {
 				continue
 			}
 			_, err := read.exact.Eval((*partitionRow)(r))
-			var failed *predicate.EvalError
-			if errors.As(err, &failed) {
+			if failed, ok := errors.AsType[*predicate.EvalError](err); ok {
 				return errtext.Errorf("vectorized: partition predicate %s of read %d: %w",
 					read.exact.Root, read.first, failed)
 			}

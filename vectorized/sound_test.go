@@ -30,8 +30,7 @@ func drawPredicate(t *rapid.T, table *schema.Table, columns []*schema.Column, en
 	}
 	t.Log(sql)
 	p, err := predicate.Bind(e, table, env)
-	var refused *predicate.BindError
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[*predicate.BindError](err); ok {
 		t.Skip(sql, err)
 	}
 	if err != nil {
@@ -120,8 +119,7 @@ func checkSound(t *rapid.T, group []string) {
 		reads = append(reads, drawPredicate(t, testTable, columns, env))
 	}
 	p, err := Compile(reads, Options{Verdicts: true})
-	var panicked *PanicError
-	if errors.As(err, &panicked) {
+	if panicked, ok := errors.AsType[*PanicError](err); ok {
 		t.Fatalf("%v\n%s", err, panicked.Stack)
 	} else if err != nil {
 		t.Fatal(err)

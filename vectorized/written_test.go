@@ -206,8 +206,7 @@ func (w *written) describe(columns []*schema.Column) string {
 func verdicts(t *rapid.T, p *Program, b *colstats.Batch) []Verdict {
 	dst := make([]Verdict, b.Len())
 	err := p.Verdicts(dst, b, new(Scratch))
-	var failed *predicate.EvalError
-	if errors.As(err, &failed) {
+	if _, ok := errors.AsType[*predicate.EvalError](err); ok {
 		t.Skip(err) // a partition predicate failed: Spark fails, too, and there is no verdict
 	}
 	if err != nil {

@@ -76,7 +76,7 @@ func TestGenCheckpoints(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	var plain []string // a file with a deletion vector is another key
-	for _, line := range strings.Split(strings.TrimSpace(out), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(out), "\n") {
 		if name, _, _ := strings.Cut(line, "  "); strings.HasSuffix(name, ".parquet") {
 			plain = append(plain, name)
 		}

@@ -40,7 +40,7 @@ func TestExamplesParse(t *testing.T) {
 				t.Errorf("%s: the example %q does not call it", cmd.Name(), line)
 				continue
 			}
-			for _, word := range strings.Fields(call) {
+			for word := range strings.FieldsSeq(call) {
 				if word == "--" { // the rest is another program's
 					break
 				}

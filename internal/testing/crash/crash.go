@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -62,12 +63,7 @@ func (r Result) Durable() error {
 		dirty = append(dirty, path)
 	}
 	isDirty := func(path string) bool {
-		for _, d := range dirty {
-			if d == path {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(dirty, path)
 	}
 	for i, c := range r.Calls {
 		if c.Failed {

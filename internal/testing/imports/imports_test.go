@@ -98,7 +98,7 @@ func TestCoreIsLight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pkg := range strings.Fields(string(out)) {
+	for pkg := range strings.FieldsSeq(string(out)) {
 		// The standard library has a cgo resolver and user lookup that CGO_ENABLED=0 replaces.
 		if strings.Contains(pkg, ".") {
 			t.Errorf("conflict needs cgo through %s", pkg)

@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -113,10 +114,8 @@ func (v *version) moved(path string, r row) bool {
 			if s.path != path {
 				continue
 			}
-			for _, l := range f.live() {
-				if l == r {
-					return true
-				}
+			if slices.Contains(f.live(), r) {
+				return true
 			}
 		}
 	}

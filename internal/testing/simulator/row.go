@@ -3,6 +3,7 @@ package simulator
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"strings"
 )
@@ -65,9 +66,7 @@ type changes map[int64]opt[row]
 // apply returns the rows after the changes. It doesn't modify rows.
 func (c changes) apply(rows map[int64]row) map[int64]row {
 	after := make(map[int64]row, len(rows)+len(c))
-	for id, r := range rows {
-		after[id] = r
-	}
+	maps.Copy(after, rows)
 	for id, r := range c {
 		if r.ok {
 			after[id] = r.v

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -106,9 +107,7 @@ func (s *Server) Requests() map[string]int {
 func (s *Server) Create(name, location string, store logstore.Store, properties map[string]string) *Table {
 	t := &Table{server: s, name: name, location: location, store: store}
 	t.content = content{uuid: uuid.NewString(), accepted: map[int64]commit{}, properties: map[string]string{}}
-	for key, value := range properties {
-		t.properties[key] = value
-	}
+	maps.Copy(t.properties, properties)
 	t.stamp = t.inFile(fmt.Sprintf("_delta_log/%020d.json", 0))
 	s.mu.Lock()
 	defer s.mu.Unlock()
