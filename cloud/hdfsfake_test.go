@@ -83,7 +83,7 @@ func (h *fakeHDFS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	file := h.files[path]
 	switch r.Method + " " + op {
 	case "GET LISTSTATUS_BATCH":
-		h.list(w, strings.TrimSuffix(path, "/")+"/", q.Get("startAfter"))
+		h.list(w, strings.TrimSuffix(path, "/")+"/", q.Get("startafter"))
 	case "GET GETFILESTATUS":
 		if file == nil {
 			refuse(w, http.StatusNotFound, "FileNotFoundException", "File does not exist: "+path)

@@ -65,7 +65,7 @@ func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page,
 	}
 	params := url.Values{}
 	if after != "" {
-		params.Set("startAfter", after)
+		params.Set("startafter", after) // as Hadoop's own client does: Hadoop 3.5 ignores the documented startAfter
 	}
 	var answer struct {
 		DirectoryListing struct {

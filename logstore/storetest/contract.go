@@ -239,7 +239,10 @@ func TestStore(t *testing.T, open func(t *testing.T) logstore.Store) {
 			}
 		}
 		n := 0
-		for range s.List(ctx, "log", "") {
+		for _, err := range s.List(ctx, "log", "") {
+			if err != nil {
+				t.Fatal(err)
+			}
 			n++
 		}
 		if n != rounds {
