@@ -25,8 +25,8 @@ import (
 var sparkCommits = flag.Int("spark", 0, "how many times Spark commits in each part of TestBesideSpark")
 
 // Spark and committers behind faults race for the same versions. Each commit that either side was acknowledged must be
-// in the log exactly once. Only Spark's default log store for S3 overwrites commits, and the committers must report
-// exactly those.
+// in the log exactly once. Only S3SingleDriverLogStore, the default before Delta 4.5, overwrites commits. The
+// committers must report exactly those.
 func TestBesideSpark(t *testing.T) {
 	if *sparkCommits == 0 { // Spark takes a gigabyte to install
 		t.Skip("SKIPPED, not checked beside Spark: run ../spark/setup.sh, and this test with -spark 30")
@@ -44,7 +44,10 @@ func TestBesideSpark(t *testing.T) {
 	t.Run("conditional", func(t *testing.T) {
 		onS3(t, false, "spark.delta.logStore.s3a.impl=com.github.deltaskip.spark.S3ConditionalLogStore", idempotent)
 	})
-	t.Run("default", func(t *testing.T) { onS3(t, true) })
+	t.Run("default", func(t *testing.T) { onS3(t, false) })
+	t.Run("single", func(t *testing.T) {
+		onS3(t, true, "spark.delta.logStore.s3a.impl=io.delta.storage.S3SingleDriverLogStore")
+	})
 	t.Run("locktable", func(t *testing.T) {
 		if _, err := os.Stat(sparkPath("jars", "lock-table-with-endpoint.jar")); err != nil {
 			t.Skipf("SKIPPED, not checked with Spark's lock table: %v; give ../spark/setup.sh the source of Delta Lake",
@@ -127,7 +130,7 @@ func newSparkRace(t *testing.T, plain logstore.Store, open func() logstore.Store
 	}
 	r := &sparkRace{t: t, plain: plain, attempted: map[int64]bool{}}
 	committer := func() *conflict.Committer {
-		o := conflict.CommitOptions{SkipProbe: true, Options: conflict.Options{Observer: r}}
+		o := conflict.CommitOptions{SkipProbe: true, Observer: r, Spark: conflict.WarnOfSpark}
 		c, err := conflict.NewCommitter(t.Context(), deltalog.Open(open(), deltalog.Options{}), o)
 		if err != nil {
 			t.Fatal(err)
