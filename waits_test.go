@@ -581,12 +581,12 @@ func TestWaitsAmongReplicasAreNamed(t *testing.T) {
 						cancel()
 					}
 				}
-				for range 4 {
+				for i := range time.Duration(4) {
 					s := first.replica(t)
 					for range 2 {
 						calls.Go(func() { call(s, c.busy, time.Minute) })
 					}
-					calls.Go(func() { call(s, c.route, 150*time.Millisecond) })
+					calls.Go(func() { call(s, c.route, (150-25*i)*time.Millisecond) })
 				}
 				calls.Wait()
 				if text := failures.String(); !strings.Contains(text, c.want) {

@@ -45,6 +45,10 @@ func (c *Call) Explain(err error) error {
 
 func (c *Call) cause() Cause {
 	own := c.record.find(time.Time{})
+	isShared := c.outer != nil && c.outer.record.call == nil
+	if isShared && own.Kind <= Store && own.lasted() < long {
+		return Cause{} // the calls that this one serves have waited for longer, and explain the error themselves
+	}
 	if own.Kind > shared {
 		return own.Cause
 	}

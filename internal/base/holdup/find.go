@@ -45,11 +45,11 @@ type search struct {
 func (r *Record) find(since time.Time) finding {
 	s := search{now: time.Now(), visited: map[*Record]bool{}}
 	s.visit(r, since)
+	if s.best.Kind <= Store && s.earlier.Kind > s.best.Kind { // the work may be on its way to meet that cause again
+		s.best = s.earlier
+	}
 	if s.request.dominates(s.best.lasted()) {
 		return s.request
-	}
-	if s.best.Kind <= shared && s.earlier.Kind > shared { // it has held up this work, and nothing else is known
-		return s.earlier
 	}
 	return s.best
 }

@@ -60,6 +60,7 @@ func TestCallBehindAQueueNamesTheCause(t *testing.T) {
 		"wait that is over":         {[]step{{cause: forPause, millis: 3000}, {millis: 10}}, nothing},
 		"between two groups":        {[]step{left, {millis: 900}}, forPause.Text},
 		"long after the last group": {[]step{left, {millis: 5000}}, forPause.Text},
+		"request on the way back":   {[]step{left, {millis: 1000}, {forRequest, 20, false}}, forPause.Text},
 		"later cause":               {[]step{left, {millis: 1000}, {cause: forTurn, millis: 20}}, forTurn.Text},
 		"quick request":             {[]step{left, {cause: forRequest, millis: 20}}, forPause.Text},
 		"lesser cause":              {[]step{left, {cause: forTurn, millis: 20}}, forPause.Text},
@@ -74,6 +75,24 @@ func TestCallBehindAQueueNamesTheCause(t *testing.T) {
 					t.Errorf("the call has waited for %s, want %s", got, c.want)
 				}
 			})
+		})
+	}
+}
+
+func TestWorkForOthersLeavesAShortWaitToThem(t *testing.T) {
+	for wait, isExplained := range map[time.Duration]bool{20 * time.Millisecond: false, 2 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var queue Record
+			ctx, cancel := context.WithTimeout(queue.Attach(t.Context()), wait)
+			defer cancel()
+			ctx, call := Track(ctx, nil)
+			defer call.End()
+			request := For(ctx, forRequest)
+			<-ctx.Done()
+			request.End()
+			if err := call.Explain(ctx.Err()); strings.Contains(err.Error(), forRequest.Text) != isExplained {
+				t.Errorf("after %v: %v", wait, err)
+			}
 		})
 	}
 }

@@ -74,7 +74,7 @@ type Wait struct {
 // For records a wait that the end of ctx cuts short. The caller ends it.
 func For(ctx context.Context, cause Cause) *Wait { return recordOf(ctx).Begin(ctx, cause) }
 
-// Behind is [For] for a wait for other work, which has the real cause.
+// Behind is [For] for a wait for other work, which has the real cause. If that has no record, work is nil.
 func Behind(ctx context.Context, work *Record) *Wait {
 	return recordOf(ctx).begin(ctx, Cause{shared, "work that it shares with other calls of this process"}, work)
 }

@@ -1,6 +1,10 @@
 package filecache
 
-import "context"
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/internal/base/holdup"
+)
 
 // A flight is a value that one caller is making, and that others wait for.
 type flight struct {
@@ -11,6 +15,17 @@ type flight struct {
 type flightKey struct {
 	file string
 	key
+}
+
+// await waits until the flight's caller is done.
+func (f *flight) await(ctx context.Context) error {
+	defer holdup.Behind(ctx, nil).End()
+	select {
+	case <-f.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // load returns a value, and calls produce for it unless it is kept, or another caller is making it. Waiting callers get
@@ -31,10 +46,8 @@ func (c *Cache) load(ctx context.Context, file string, k key, produce func() (an
 	c.mu.Unlock()
 
 	if other != nil {
-		select {
-		case <-other.done:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := other.await(ctx); err != nil {
+			return nil, err
 		}
 		if other.value != nil {
 			return other.value, nil
