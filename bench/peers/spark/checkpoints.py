@@ -83,7 +83,7 @@ def write_with_spark(table, form):
     snapshot = log.update(False, none, none)
     spark.conf.set("spark.sql.parquet.compression.codec", form.codec)
     spark.conf.set("spark.databricks.delta.checkpoint.partSize", -(-snapshot.numOfFiles() // form.parts))
-    log.checkpoint(snapshot, none)
+    log.checkpoint(snapshot, none, none)
     logs.clearCache()
 
 

@@ -20,7 +20,7 @@ def main(table: Path, source: Path, jars: Path) -> None:
     spark.conf.unset("spark.databricks.delta.snapshotPartitions")  # Spark's default decides the order of the files
     none = spark._jvm.scala.Option.empty()
     opened = spark._jvm.org.apache.spark.sql.delta.DeltaLog.forTable(spark._jsparkSession, str(table))
-    opened.checkpoint(opened.update(False, none, none), none)
+    opened.checkpoint(opened.update(False, none, none), none, none)
     for original in originals:
         (log / original.name).unlink(missing_ok=True)  # Spark cleans up old logs itself
 
