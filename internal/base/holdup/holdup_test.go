@@ -80,18 +80,32 @@ func TestCallBehindAQueueNamesTheCause(t *testing.T) {
 }
 
 func TestWorkForOthersLeavesAShortWaitToThem(t *testing.T) {
-	for wait, isExplained := range map[time.Duration]bool{20 * time.Millisecond: false, 2 * time.Second: true} {
+	const short = 20 * time.Millisecond
+	for _, c := range []struct {
+		cause                 Cause
+		wait                  time.Duration
+		isShared, isExplained bool
+	}{
+		{cause: forRequest, wait: short, isShared: true},
+		{cause: forRequest, wait: long, isShared: true, isExplained: true},
+		{cause: forRequest, wait: 2 * long, isShared: true, isExplained: true},
+		{cause: forPause, wait: short, isShared: true, isExplained: true},
+		{cause: forRequest, wait: short, isExplained: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			var queue Record
-			ctx, cancel := context.WithTimeout(queue.Attach(t.Context()), wait)
+			var outer Record
+			if !c.isShared {
+				outer.call = t.Context()
+			}
+			ctx, cancel := context.WithTimeout(outer.Attach(t.Context()), c.wait)
 			defer cancel()
 			ctx, call := Track(ctx, nil)
 			defer call.End()
-			request := For(ctx, forRequest)
+			wait := For(ctx, c.cause)
 			<-ctx.Done()
-			request.End()
-			if err := call.Explain(ctx.Err()); strings.Contains(err.Error(), forRequest.Text) != isExplained {
-				t.Errorf("after %v: %v", wait, err)
+			wait.End()
+			if err := call.Explain(ctx.Err()); strings.Contains(err.Error(), c.cause.Text) != c.isExplained {
+				t.Errorf("%+v: %v", c, err)
 			}
 		})
 	}
