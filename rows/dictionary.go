@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/codeset"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
@@ -146,20 +147,19 @@ func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []b
 	if err != nil {
 		return nil, false
 	}
+	rows := &cell.Row{Columns: []*schema.Column{c.column}, Arrays: []arrow.Array{values}}
+	o := s.matchBy(verdicts, c.read, bitset.Range(0, values.Len()), rows)
+	for rows.Index = range bitset.Each(o.doubt) {
+		match, err := s.decide(c.read, rows)
+		if err != nil || match == maybe {
+			return nil, false
+		}
+		bitset.SetIf(o.yes, rows.Index, match == yes)
+	}
 	first := len(dst)
 	dst = append(dst, make([]byte, values.Len())...)
-	row := &cell.Row{Columns: []*schema.Column{c.column}, Arrays: []arrow.Array{values}}
-	for row.Index = range colstats.EachSet(verdicts.May) {
-		if !colstats.IsSet(verdicts.All, row.Index) {
-			v, err := c.read.Eval(row)
-			if err != nil {
-				return nil, false
-			}
-			if v.Null || v.I == 0 {
-				continue
-			}
-		}
-		dst[first+row.Index] = 1
+	for i := range bitset.Each(o.yes) {
+		dst[first+i] = 1
 	}
 	return dst, true
 }

@@ -4,17 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
-	"math/bits"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/host"
@@ -50,13 +47,14 @@ type Matcher struct {
 	table   *schema.Table
 	o       Options
 
-	conditions func() conditions // of the only read, for a [Search]
+	conditions  func() conditions // of the only read, for a [Search]
+	expressions *sync.Map         // from a read or a condition to its *lanes.Expression, once it has had a candidate
 }
 
 // Compile prepares the reads of one transaction. All must be bound to the same table. A nil read reads the whole table.
 func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	o.Allocator = zeroed.Allocator(o.Allocator)
-	m := &Matcher{reads: reads, o: o}
+	m := &Matcher{reads: reads, o: o, expressions: new(sync.Map)}
 	if len(reads) == 0 {
 		return m, nil
 	}
@@ -210,13 +208,16 @@ type scan struct {
 	parquet  *datacolumn.File
 	columns  []columnSource // parallel to Matcher.columns
 	may      [][]uint64     // by read: which rows of the current block may match; empty if none may
+	outcomes []outcome      // by read, for the current block; empty until one of the read's candidates is reached
 	*buffers                // nil after putBuffers
 }
 
 // buffers are reused from file to file, because most files take less time to search than new memory takes to fill.
 type buffers struct {
-	scratch vectorized.Scratch
-	matches []byte // by code
+	scratch   vectorized.Scratch
+	matches   []byte   // by code
+	undecided []uint64 // for matchBy
+	outcome   outcome  // for matchBy
 }
 
 var freeBuffers = sync.Pool{New: func() any { return new(buffers) }}
@@ -297,90 +298,4 @@ func (s *scan) open() (err error) {
 	}
 	s.columns, err = s.resolve()
 	return err
-}
-
-// emitHits emits the hits in a block.
-func (s *scan) emitHits(b *block, emit func(Hit) bool) error {
-	if err := leaf.Guard(func() error { return s.evaluate(b) }); err != nil {
-		return err
-	}
-	var reads []int // that may match one of 64 rows
-	for word, wanted := range b.batch.Wanted() {
-		var candidates uint64
-		reads = reads[:0]
-		for read, may := range s.may {
-			if may[word]&wanted != 0 {
-				candidates |= may[word] & wanted
-				reads = append(reads, read)
-			}
-		}
-		for ; candidates != 0; candidates &= candidates - 1 {
-			b.Index = 64*word + bits.TrailingZeros64(candidates)
-			read, match, err := s.firstMatch(b, reads)
-			if err != nil {
-				return fmt.Errorf("row %d: %w", b.position(), err)
-			}
-			if match != no && !emit(Hit{Row: b.position(), Read: read, Unsure: match == maybe}) {
-				return errStopped
-			}
-		}
-	}
-	return nil
-}
-
-// firstMatch returns the first of some reads that may match the current row of a block.
-func (s *scan) firstMatch(b *block, reads []int) (read int, match answer, err error) {
-	for _, read = range reads {
-		if !colstats.IsSet(s.may[read], b.Index) {
-			continue
-		}
-		err = leaf.Guard(func() (err error) {
-			match, err = s.decide(b, read)
-			return err
-		})
-		if err != nil || match != no {
-			break
-		}
-	}
-	return read, match, err
-}
-
-// inDoubt reports whether a read depends on a partition value that is not known exactly. Then only the bounds of the
-// value are known, and the read may match.
-func (s *scan) inDoubt(read *predicate.Predicate) bool {
-	return slices.ContainsFunc(s.columns, func(c columnSource) bool {
-		return c.upper != nil && slices.Contains(read.Columns(), c.Column)
-	})
-}
-
-// An answer is the result of matching a row.
-type answer uint8
-
-const (
-	no answer = iota
-	maybe
-	yes
-)
-
-// decide reports whether a read is TRUE for the current row of b. The answer is maybe if this engine can't evaluate
-// the predicate.
-func (s *scan) decide(b *block, read int) (answer, error) {
-	p, err := s.read(read)
-	if err != nil {
-		return no, err
-	}
-	if p == nil {
-		return yes, nil
-	}
-	if s.inDoubt(p) {
-		return maybe, nil
-	}
-	v, err := p.Eval(b)
-	if _, unknown := errors.AsType[*predicate.UnsupportedError](err); unknown {
-		return maybe, nil
-	}
-	if err != nil || v.Null || v.I == 0 {
-		return no, err
-	}
-	return yes, nil
 }

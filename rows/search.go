@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/bits"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/host"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
@@ -155,8 +155,7 @@ func (s *scan) filter(ctx context.Context, rows *Selection, d *datacolumn.Decode
 	})
 }
 
-// removeMatches removes the rows that match from a set of rows of a block. The kernels decide most rows, and the slow
-// evaluator the rest.
+// removeMatches removes the rows that match from a set of rows of a block.
 func (s *scan) removeMatches(b *block, set datacolumn.RowSet) error {
 	return s.withFacts(b, func(facts *colstats.Batch) error { return s.removeMatchesBy(facts, b, set) })
 }
@@ -167,22 +166,19 @@ func (s *scan) removeMatchesBy(facts *colstats.Batch, b *block, set datacolumn.R
 	if err != nil {
 		return err
 	}
-	for word := range set {
-		if verdicts.All != nil {
-			set[word] &^= verdicts.All[word]
-		}
-		for open := set[word] & verdicts.May[word]; open != 0; open &= open - 1 {
-			b.Index = 64*word + bits.TrailingZeros64(open)
-			switch match, err := s.decide(b, 0); {
-			case err != nil:
-				return fmt.Errorf("row %d: %w", b.position(), err)
-			case match == maybe:
-				return &UnsureError{Row: b.position(), Reason: s.whyUnsure()}
-			case match == yes:
-				set[word] &^= open & -open
-			}
+	read := s.reads[0]
+	o := s.matchBy(verdicts, read, set, &b.Row)
+	for b.Index = range bitset.Each(o.doubt) {
+		switch match, err := s.decide(read, &b.Row); {
+		case err != nil:
+			return fmt.Errorf("row %d: %w", b.position(), err)
+		case match == maybe:
+			return &UnsureError{Row: b.position(), Reason: s.whyUnsure()}
+		case match == yes:
+			bitset.Set(o.yes, b.Index)
 		}
 	}
+	set.Remove(0, o.yes)
 	return nil
 }
 
