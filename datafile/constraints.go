@@ -4,18 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/goccy/go-json"
 
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/base/zeroed"
-	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -37,12 +33,17 @@ type constraint struct {
 	text      string // for people
 	violation *predicate.Predicate
 	program   *vectorized.Program // of the violation
+	// compiled returns the violation for the rows that the program leaves. Most constraints never need it.
+	compiled func() *lanes.Expression
+	metBy    *expression // whose values need no check; nil if there is none
 }
 
 // An expression gives the value of a column to rows that lack it.
 type expression struct {
 	sql        string
-	bound      predicate.Expr
+	columns    []*schema.Column
+	compiled   *lanes.Expression
+	exact      bool // see isExact
 	readsClock bool
 	err        error // why it can't be evaluated. That only matters to rows that lack the column
 }
@@ -53,7 +54,8 @@ func newRules(t *Table, zone *time.Location) (*rules, error) {
 	for _, name := range slices.Sorted(maps.Keys(t.schema.Configuration)) {
 		if property.IsConstraint(name) {
 			label := name[len("delta.constraints."):]
-			if err := r.addConstraint("", "the CHECK constraint "+label+":", t.schema.Configuration[name]); err != nil {
+			c := &constraint{text: "the CHECK constraint " + label + ":"}
+			if err := r.addSQL(c, t.schema.Configuration[name]); err != nil {
 				return nil, err
 			}
 		}
@@ -90,15 +92,41 @@ func (r *rules) newExpression(f *schema.Field) *expression {
 	if isGenerated(f) {
 		e.sql = fmt.Sprint(f.Metadata[generationKey])
 	}
-	if e.bound, e.err = r.parse(e.sql); e.err == nil {
-		e.readsClock = predicate.ReadsClock(e.bound)
-		declared := r.table.schema.Fields[indexOf(r.table.schema.Fields, f.Name)].Type
-		e.bound, e.err = predicate.BindValue(&predicate.Cast{X: e.bound, To: declared}, r.table.schema, r.env)
-	}
-	if e.err == nil {
-		e.err = checkEvaluable(e.bound)
-	}
+	e.err = r.compile(e, r.table.schema.Fields[indexOf(r.table.schema.Fields, f.Name)].Type)
 	return e
+}
+
+// compile prepares an expression for a column of the declared type.
+func (r *rules) compile(e *expression, declared schema.Type) error {
+	parsed, err := r.parse(e.sql)
+	if err != nil {
+		return err
+	}
+	e.readsClock = predicate.ReadsClock(parsed)
+	bound, err := predicate.BindValue(&predicate.Cast{X: parsed, To: declared}, r.table.schema, r.env)
+	if err != nil {
+		return err
+	}
+	if err := checkEvaluable(bound); err != nil {
+		return err
+	}
+	e.columns = predicate.ColumnsOf(bound)
+	e.compiled = lanes.Compile(bound, &r.env)
+	e.exact = r.isExact(parsed, declared)
+	return nil
+}
+
+// isExact reports whether a column that was computed from an expression certainly equals it. A cast to another type may
+// lose something, and another generated column may be computed later.
+func (r *rules) isExact(parsed predicate.Expr, declared schema.Type) bool {
+	bound, err := predicate.BindValue(parsed, r.table.schema, r.env)
+	if err != nil || bound.Type() != declared || !predicate.Comparable(declared) {
+		return false
+	}
+	fields := r.table.schema.Fields
+	return !slices.ContainsFunc(predicate.ColumnsOf(bound), func(c *schema.Column) bool {
+		return isGenerated(fields[indexOf(fields, c.Path[0])])
+	})
 }
 
 // addConstraintsOf adds the constraints in the metadata of fields, and of those below them.
@@ -110,7 +138,8 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 			if err := json.Unmarshal([]byte(rule), &persisted); err != nil || persisted.Expression.Expression == "" {
 				return fmt.Errorf("datafile: column %s has an invariant of an unknown form: %s", name, rule)
 			}
-			if err := r.addConstraint(name, "the column's invariant:", persisted.Expression.Expression); err != nil {
+			c := &constraint{column: name, text: "the column's invariant:"}
+			if err := r.addSQL(c, persisted.Expression.Expression); err != nil {
 				return err
 			}
 		}
@@ -119,7 +148,11 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 			if path == "" && r.storesEmptyAsNull(f) {
 				holds += " OR " + name + " IS NULL AND length(" + sql + ") = 0"
 			}
-			if err := r.addConstraint(name, "the generated column's expression:", holds); err != nil {
+			c := &constraint{column: name, text: "the generated column's expression:"}
+			if e := r.expressions[indexOf(r.table.columns, f.Name)]; path == "" && e != nil && e.exact {
+				c.metBy = e
+			}
+			if err := r.addSQL(c, holds); err != nil {
 				return err
 			}
 		}
@@ -138,9 +171,11 @@ func (r *rules) storesEmptyAsNull(f *schema.Field) bool {
 	return err == nil && c.Partition && (f.Type.Kind == schema.String || f.Type.Kind == schema.Binary)
 }
 
-func (r *rules) addConstraint(column, text, sql string) error {
+// addSQL is like add for a condition in SQL, which it appends to the constraint's text.
+func (r *rules) addSQL(c *constraint, sql string) error {
+	c.text += " " + sql
 	holds, err := r.parse(sql)
-	return r.add(&constraint{column: column, text: text + " " + sql}, holds, err)
+	return r.add(c, holds, err)
 }
 
 // add compiles a constraint. err is the error of parsing it.
@@ -158,6 +193,7 @@ func (r *rules) add(c *constraint, holds predicate.Expr, err error) error {
 	if err != nil {
 		return errtext.Errorf("datafile: %s, which can't be checked here: %w", c.text, err)
 	}
+	c.compiled = sync.OnceValue(func() *lanes.Expression { return lanes.Compile(c.violation.Root, &c.violation.Env) })
 	r.constraints = append(r.constraints, c)
 	return nil
 }
@@ -182,76 +218,4 @@ func (r *rules) uses(f *schema.Field) bool {
 			return used.Path[0] == f.Name
 		})
 	})
-}
-
-// checkConstraints returns an error about the first row that violates a constraint.
-func (t *Table) checkConstraints(r *storedRows, rules *rules) error {
-	for _, c := range rules.constraints {
-		for from := 0; from < r.len; from += colstats.MaxBatchLen {
-			if err := t.checkConstraint(c, r, from, min(from+colstats.MaxBatchLen, r.len)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (t *Table) checkConstraint(c *constraint, r *storedRows, from, to int) error {
-	row := t.row(r, c.violation.Columns(), from, to)
-	defer datacolumn.Release(row.Arrays)
-	layout := c.program.Layout()
-	values := make([]arrow.Array, len(layout.Demands))
-	for i, d := range layout.Demands {
-		values[i] = row.Of(d.Column)
-	}
-	batch, err := colstats.BatchFromValues(layout, to-from, values)
-	if err != nil {
-		return errtext.Errorf("datafile: %w", err)
-	}
-	defer batch.Release()
-	verdicts := make([]vectorized.Verdict, to-from)
-	if err := c.program.Verdicts(verdicts, batch, &vectorized.Scratch{}); err != nil {
-		return errtext.Errorf("datafile: %w", err)
-	}
-	for i, v := range verdicts { // the program excludes nearly all rows, and the evaluator decides about the others
-		if v == vectorized.None {
-			continue
-		}
-		row.Index = i
-		violated, err := c.violation.Eval(row)
-		if err != nil || !violated.Null && violated.I != 0 {
-			return &RowError{Row: int64(from + i), Column: c.column, Reason: "the row violates " + c.text, Err: err}
-		}
-	}
-	return nil
-}
-
-// row returns the values of some columns in a range of rows, for evaluating an expression. The caller releases the
-// arrays.
-func (t *Table) row(r *storedRows, columns []*schema.Column, from, to int) *cell.Row {
-	row := &cell.Row{Columns: columns}
-	for _, c := range columns {
-		var a arrow.Array
-		if i := indexOf(t.columns, c.Path[0]); i >= 0 {
-			a = r.columns[i]
-		}
-		for _, name := range c.Path[1:] {
-			s, ok := a.(*array.Struct)
-			a = nil
-			if ok {
-				if i, stored := s.DataType().(*arrow.StructType).FieldIdx(name); stored {
-					a = s.Field(i)
-				}
-			}
-		}
-		if a != nil {
-			a = array.NewSlice(a, int64(from), int64(to))
-		} else if typ, ok := colstats.ArrowType(c.Type); ok { // a column that no file has
-			a = array.MakeArrayOfNull(zeroed.Allocator(nil), typ, to-from)
-		} else {
-			a = array.MakeArrayOfNull(zeroed.Allocator(nil), arrow.FixedWidthTypes.Boolean, to-from)
-		}
-		row.Arrays = append(row.Arrays, a)
-	}
-	return row
 }

@@ -18,6 +18,9 @@ package datafile
 //
 //	All of them pass one gate, Table.Conform: values get their stored form, then the table's rules are checked on it.
 //
+//	a constraint      ── vectorized.Program ──► lanes.Expression.Match ──► predicate.Eval, for doubtful rows
+//	a generated value ────────────────────────► lanes.Expression.Append
+//
 //	add action ── Table.Read ──► record batches as the table is now
 //
 // Statistics let readers skip files. So a bound that is wrong hides rows, and every bound here is a proof: what is in

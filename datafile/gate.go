@@ -18,7 +18,7 @@ import (
 //
 //	convert   the batch's columns get the stored form (gate_convert.go)
 //	complete  the columns that the batch lacks get NULL, their default or their generated value (gate_fill.go)
-//	check     the rules are checked on exactly what will be stored (gate_check.go, constraints.go)
+//	check     the rules are checked on exactly what will be stored (gate_check.go, gate_constraints.go)
 
 // A RowError says why rows don't fit the table, and names the column and, if there is one, the row.
 type RowError struct {
@@ -94,8 +94,9 @@ func CheckBatch(batch arrow.RecordBatch) (err error) {
 
 // storedRows are rows in the stored form.
 type storedRows struct {
-	len     int
-	columns []arrow.Array // parallel to Table.columns; nil for a column that the rows lack
+	len      int
+	columns  []arrow.Array // parallel to Table.columns; nil for a column that the rows lack
+	computed []*expression // of the generated columns that the gate has computed
 }
 
 func (r *storedRows) release() { datacolumn.Release(r.columns) }
@@ -200,10 +201,11 @@ func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (a
 			before.columns[i].Retain()
 			after.columns[i] = before.columns[i]
 		}
-		for row := 0; isIdentity(f) && row < after.len; row++ {
-			if !sameValue(before.columns[i], after.columns[i], f.Type, row) {
-				return nil, rowError(row, "an identity column can't be updated").inField(f.Name)
-			}
+		if !isIdentity(f) {
+			continue
+		}
+		if row := differences(before.columns[i], after.columns[i], f.Type).Next(0); row >= 0 {
+			return nil, rowError(int(row), "an identity column can't be updated").inField(f.Name)
 		}
 	}
 	rules, err := t.rules.current()

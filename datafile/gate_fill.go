@@ -5,8 +5,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -72,6 +74,7 @@ func (t *Table) complete(r *storedRows, rules *rules, mem memory.Allocator) erro
 		if r.columns[i], err = t.evaluate(i, r, rules, mem); err != nil {
 			return err
 		}
+		r.computed = append(r.computed, rules.expressions[i])
 	}
 	return nil
 }
@@ -87,16 +90,13 @@ func (t *Table) evaluate(i int, r *storedRows, rules *rules, mem memory.Allocato
 	if e.err != nil {
 		return fail(-1, e.err)
 	}
-	row := t.row(r, predicate.ColumnsOf(e.bound), 0, r.len)
-	defer datacolumn.Release(row.Arrays)
+	rows := t.row(r, e.columns, 0, r.len)
+	defer datacolumn.Release(rows.Arrays)
 	b := array.NewBuilder(mem, t.arrow.Field(i).Type)
 	defer b.Release()
 	b.Reserve(r.len)
-	for ; row.Index < r.len; row.Index++ {
-		v, err := predicate.Eval(e.bound, &rules.env, row)
-		if err != nil || !cell.Append(b, v) {
-			return fail(row.Index, err)
-		}
+	if done, err := e.compiled.Append(b, rows, r.len); err != nil {
+		return fail(done, err)
 	}
 	built := b.NewArray()
 	defer built.Release()
@@ -119,36 +119,69 @@ func (t *Table) regenerate(before, after *storedRows, rules *rules, mem memory.A
 		given := after.columns[i]
 		defer given.Release()
 		after.columns[i] = computed
-		var computedBefore arrow.Array
-		for row := range after.len {
-			if sameValue(given, computed, f.Type, row) {
-				continue
-			}
-			if !sameValue(given, before.columns[i], f.Type, row) {
-				return rowError(row,
-					"the new value differs from the generated column's expression %s: leave the column as it is",
-					rules.expressions[i].sql).inField(f.Name)
-			}
-			if rules.expressions[i].readsClock {
-				continue
-			}
-			if computedBefore == nil {
-				if computedBefore, err = t.evaluate(i, before, rules, mem); err != nil {
-					return err
-				}
-				defer computedBefore.Release()
-			}
-			// If the old value doesn't follow from the old row, its writer had another time zone. A value computed in
-			// ours would hide the row from that writer's queries.
-			if !sameValue(given, computedBefore, f.Type, row) {
-				return rowError(row,
-					"the stored value differs from the generated column's expression %s in time zone %s: "+
-						"set the zone of the table's writers in the options", rules.expressions[i].sql,
-					rules.env.Zone).inField(f.Name)
-			}
+		after.computed = append(after.computed, rules.expressions[i])
+		if err := t.checkReplaced(i, given, computed, before, rules, mem); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkReplaced returns an error unless the computed values of generated column i may replace the given ones.
+func (t *Table) checkReplaced(
+	i int, given, computed arrow.Array, before *storedRows, rules *rules, mem memory.Allocator,
+) error {
+	f, e := t.columns[i], rules.expressions[i]
+	replaced := differences(given, computed, f.Type)
+	if !bitset.Any(replaced) {
+		return nil
+	}
+	edited := differences(given, before.columns[i], f.Type)
+	var foreign datacolumn.RowSet // the given value doesn't follow from the old row
+	for row := range bitset.Each(replaced) {
+		if bitset.Has(edited, row) {
+			return rowError(row,
+				"the new value differs from the generated column's expression %s: leave the column as it is",
+				e.sql).inField(f.Name)
+		}
+		if foreign == nil && !e.readsClock {
+			computedBefore, err := t.evaluate(i, before, rules, mem)
+			if err != nil {
+				return err
+			}
+			foreign = differences(given, computedBefore, f.Type)
+			computedBefore.Release()
+		}
+		// The row's writer had another time zone. A value computed in ours would hide the row from that writer's
+		// queries.
+		if bitset.Has(foreign, row) {
+			return rowError(row,
+				"the stored value differs from the generated column's expression %s in time zone %s: "+
+					"set the zone of the table's writers in the options", e.sql, rules.env.Zone).inField(f.Name)
+		}
+	}
+	return nil
+}
+
+// differences returns the positions at which two arrays of type t fail [sameValue].
+func differences(a, b arrow.Array, t schema.Type) datacolumn.RowSet {
+	n := a.Len()
+	different := bitset.New(n)
+	if a.Data() == b.Data() {
+		return different
+	}
+	doubt := bitset.Range(0, n)
+	if predicate.Comparable(t) {
+		left := &predicate.Column{Col: &schema.Column{Path: []string{"a"}, Type: t, Nullable: true}}
+		right := &predicate.Column{Col: &schema.Column{Path: []string{"b"}, Type: t, Nullable: true}}
+		differ := &predicate.Not{X: &predicate.Compare{Op: predicate.NullSafe, L: left, R: right}}
+		rows := &cell.Row{Columns: []*schema.Column{left.Col, right.Col}, Arrays: []arrow.Array{a, b}}
+		lanes.Compile(differ, &predicate.Env{}).Match(different, doubt, bitset.Range(0, n), rows)
+	}
+	for i := range bitset.Each(doubt) {
+		bitset.SetIf(different, i, !sameValue(a, b, t, i))
+	}
+	return different
 }
 
 // sameValue reports whether two arrays of type t have the same value at position i. NULL equals NULL.

@@ -86,6 +86,23 @@ func listAt(a array.ListLike, t schema.Type, i int) predicate.Value {
 		from(entries.Field(1), t.Nested.Elem))
 }
 
+// Below returns the values at a path of struct fields, or nil if they aren't stored, as for a void field. a may be nil.
+// The result is valid as long as a.
+func Below(a arrow.Array, path []string) arrow.Array {
+	for _, name := range path {
+		parent, ok := a.(*array.Struct)
+		if !ok {
+			return nil
+		}
+		i, stored := parent.DataType().(*arrow.StructType).FieldIdx(name)
+		if !stored {
+			return nil
+		}
+		a = parent.Field(i)
+	}
+	return a
+}
+
 // A Row is a [predicate.Row] of arrays in the stored form.
 type Row struct {
 	Columns []*schema.Column

@@ -1,0 +1,97 @@
+package datafile
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/zeroed"
+	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// freeScratch saves an allocation of the kernels' buffers for each batch.
+var freeScratch = sync.Pool{New: func() any { return new(vectorized.Scratch) }}
+
+// checkConstraints returns an error about the first row that violates a constraint.
+func (t *Table) checkConstraints(r *storedRows, rules *rules) error {
+	for _, c := range rules.constraints {
+		if slices.Contains(r.computed, c.metBy) {
+			continue
+		}
+		for from := 0; from < r.len; from += colstats.MaxBatchLen {
+			if err := t.checkConstraint(c, r, from, min(from+colstats.MaxBatchLen, r.len)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkConstraint checks a range of rows. The program excludes nearly all of them. The column evaluator decides the
+// others, and leaves the doubtful ones to the scalar evaluator.
+func (t *Table) checkConstraint(c *constraint, r *storedRows, from, to int) error {
+	rows := t.row(r, c.violation.Columns(), from, to)
+	defer datacolumn.Release(rows.Arrays)
+	layout := c.program.Layout()
+	values := make([]arrow.Array, len(layout.Demands))
+	for i, d := range layout.Demands {
+		values[i] = rows.Of(d.Column)
+	}
+	batch, err := colstats.BatchFromValues(layout, to-from, values)
+	if err != nil {
+		return errtext.Errorf("datafile: %w", err)
+	}
+	defer batch.Release()
+	scratch := freeScratch.Get().(*vectorized.Scratch)
+	defer freeScratch.Put(scratch)
+	verdicts, err := c.program.Eval(batch, scratch)
+	if err != nil {
+		return errtext.Errorf("datafile: %w", err)
+	}
+	if !bitset.Any(verdicts.May) {
+		return nil
+	}
+	suspects := bitset.New(to - from)
+	doubt := bitset.New(to - from)
+	c.compiled().Match(suspects, doubt, verdicts.May, rows)
+	for word := range suspects {
+		suspects[word] |= doubt[word]
+	}
+	for rows.Index = range bitset.Each(suspects) { // the first row that isn't doubtful ends the loop
+		violated, err := c.violation.Eval(rows)
+		if err != nil || !violated.Null && violated.I != 0 {
+			row := int64(from + rows.Index)
+			return &RowError{Row: row, Column: c.column, Reason: "the row violates " + c.text, Err: err}
+		}
+	}
+	return nil
+}
+
+// row returns the values of some columns in a range of rows, for evaluating an expression. The caller releases the
+// arrays.
+func (t *Table) row(r *storedRows, columns []*schema.Column, from, to int) *cell.Row {
+	row := &cell.Row{Columns: columns}
+	for _, c := range columns {
+		var a arrow.Array
+		if i := indexOf(t.columns, c.Path[0]); i >= 0 {
+			a = cell.Below(r.columns[i], c.Path[1:])
+		}
+		if a != nil {
+			a = array.NewSlice(a, int64(from), int64(to))
+		} else if typ, ok := colstats.ArrowType(c.Type); ok { // a column that no file has
+			a = array.MakeArrayOfNull(zeroed.Allocator(nil), typ, to-from)
+		} else {
+			a = array.MakeArrayOfNull(zeroed.Allocator(nil), arrow.FixedWidthTypes.Boolean, to-from)
+		}
+		row.Arrays = append(row.Arrays, a)
+	}
+	return row
+}
