@@ -3,6 +3,8 @@
 // files stay, and only their bounds in the log are written again (floats.go).
 //
 //	files of the old definition ── read ──► column.apply ──► the gate of the new definition ──► new files
+//	                                          │
+//	                      exactCast, on columns ──► exactly, for doubtful rows and for arrays, maps and whole structs
 //
 // The tests in internal/testing/table uphold the invariants (alter_types_test.go).
 //

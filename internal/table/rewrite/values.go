@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"fmt"
+	"math"
 	"math/big"
 	"slices"
 	"strings"
@@ -41,6 +42,35 @@ func exactly(v predicate.Value, to schema.Type, env *predicate.Env) (predicate.V
 	return converted, nil
 }
 
+// exactCast returns [exactly] as a bound expression. It is opaque for each value that exactly might refuse. It is built
+// by hand, so that no rewrite of the binder can drop the check.
+func exactCast(x predicate.Expr, to schema.Type) predicate.Expr {
+	from := x.Type()
+	switch {
+	case !predicate.Comparable(from) || !predicate.Comparable(to) || checkUnit(from, to) != nil:
+		return undecided(to)
+	case from == to:
+		return x
+	}
+	converted := &predicate.Cast{X: x, To: to}
+	back := &predicate.Cast{X: converted, To: from}
+	var same predicate.Expr = &predicate.Compare{Op: predicate.NullSafe, L: back, R: x}
+	if greatest, ok := saturating[from.Kind]; ok && isFloat(to) {
+		limit := &predicate.Literal{Value: predicate.IntOf(from.Kind, greatest)}
+		atLimit := &predicate.Compare{Op: predicate.NullSafe, L: x, R: limit}
+		same = &predicate.And{Args: []predicate.Expr{same, &predicate.Not{X: atLimit}}}
+	}
+	return &predicate.Case{Whens: []predicate.When{{If: same, Then: converted}}, Else: undecided(to), Typ: to}
+}
+
+// saturating has the only integers for which [saturated] can be true after a cast there and back has succeeded.
+var saturating = map[schema.Kind]int64{schema.Integer: math.MaxInt32, schema.Long: math.MaxInt64}
+
+// undecided returns an expression that leaves every row to the scalar code.
+func undecided(t schema.Type) predicate.Expr {
+	return &predicate.Opaque{Reason: "the value is converted by itself", Typ: t}
+}
+
 // checkShape returns an error unless each part of a nested value has a place of its own in a type.
 func checkShape(v predicate.Value, to schema.Type) error {
 	if v.Type.Kind != to.Kind {
@@ -61,6 +91,7 @@ func checkShape(v predicate.Value, to schema.Type) error {
 }
 
 func isInteger(t schema.Type) bool { return t.Kind >= schema.Byte && t.Kind <= schema.Long }
+func isFloat(t schema.Type) bool   { return t.Kind == schema.Float || t.Kind == schema.Double }
 func isNumber(t schema.Type) bool  { return t.Kind >= schema.Boolean && t.Kind <= schema.Decimal }
 func isTime(t schema.Type) bool    { return t.Kind >= schema.Date && t.Kind <= schema.TimestampNTZ }
 
@@ -76,7 +107,7 @@ func checkUnit(from, to schema.Type) error {
 // saturated reports whether an integer was rounded to a float. The way back doesn't always show that: the greatest
 // bigint becomes 2^63, and a cast turns 2^63 into the greatest bigint.
 func saturated(v, converted predicate.Value) bool {
-	if !isInteger(v.Type) || converted.Type.Kind != schema.Float && converted.Type.Kind != schema.Double {
+	if !isInteger(v.Type) || !isFloat(converted.Type) {
 		return false
 	}
 	return big.NewFloat(converted.F).Cmp(new(big.Float).SetInt64(v.I)) != 0
@@ -148,10 +179,9 @@ func indexOf(fields []*schema.Field, name string) int {
 	return slices.IndexFunc(fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) })
 }
 
-// typeAt returns the type at a path that exists, and whether the path leads through an array or a map.
-func typeAt(t schema.Type, path []string) (_ schema.Type, repeated bool) {
+// typeAt returns the type at a path that exists.
+func typeAt(t schema.Type, path []string) schema.Type {
 	for _, name := range path {
-		repeated = repeated || t.Kind != schema.Struct
 		switch {
 		case t.Kind == schema.Struct:
 			t = t.Nested.Fields[indexOf(t.Nested.Fields, name)].Type
@@ -161,5 +191,5 @@ func typeAt(t schema.Type, path []string) (_ schema.Type, repeated bool) {
 			t = t.Nested.Elem
 		}
 	}
-	return t, repeated
+	return t
 }
