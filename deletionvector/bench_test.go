@@ -200,3 +200,16 @@ func BenchmarkAppendBlob(b *testing.B) {
 		}
 	})
 }
+
+// BenchmarkOf measures collecting the rows of a delete that hits half of a file.
+func BenchmarkOf(b *testing.B) {
+	positions := make([]int64, 1<<18)
+	for i := range positions {
+		positions[i] = int64(2*i + i*7919%1009%2)
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		Of(positions...)
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(len(positions)), "ns/row")
+}

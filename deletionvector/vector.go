@@ -3,6 +3,7 @@ package deletionvector
 import (
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 )
@@ -35,8 +36,12 @@ func newVector(b *roaring64.Bitmap) *Vector {
 // Of returns the vector of the given positions, in any order. It panics if a position is negative.
 func Of(positions ...int64) *Vector {
 	b := roaring64.New()
-	for _, position := range positions {
-		b.Add(checked(position))
+	var buffer [128]uint64 // AddMany finds the container once for neighbors
+	for chunk := range slices.Chunk(positions, len(buffer)) {
+		for i, position := range chunk {
+			buffer[i] = checked(position)
+		}
+		b.AddMany(buffer[:len(chunk)])
 	}
 	return newVector(b)
 }
