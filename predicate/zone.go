@@ -286,9 +286,7 @@ func readsZone(e Expr) bool {
 	case *Opaque:
 		return e.lo != nil || e.Reason == errUnknownZone.Reason
 	case *Cast:
-		from, to := e.X.Type().Kind, e.To.Kind
-		local := func(k schema.Kind) bool { return k == schema.Date || k == schema.TimestampNTZ || k == schema.String }
-		if from == schema.Timestamp && local(to) || to == schema.Timestamp && local(from) {
+		if castReadsZone(e.X.Type(), e.To) {
 			return true
 		}
 	case *Call:
@@ -305,4 +303,36 @@ func readsZone(e Expr) bool {
 		}
 	}
 	return slices.ContainsFunc(e.Children(), readsZone)
+}
+
+// castReadsZone reports whether a cast converts between instants and local times, at any depth.
+func castReadsZone(from, to schema.Type) bool {
+	if !from.Kind.Container() {
+		local := func(k schema.Kind) bool { return k == schema.Date || k == schema.TimestampNTZ || k == schema.String }
+		return from.Kind == schema.Timestamp && local(to.Kind) || to.Kind == schema.Timestamp && local(from.Kind)
+	}
+	targets := partTypes(to)
+	for i, part := range partTypes(from) {
+		target := to // as a whole, it becomes a string
+		if i < len(targets) {
+			target = targets[i]
+		}
+		if castReadsZone(part, target) {
+			return true
+		}
+	}
+	return false
+}
+
+// partTypes returns the types of the fields of a struct, or of the keys and elements of a map or an array.
+func partTypes(t schema.Type) (parts []schema.Type) {
+	switch t.Kind {
+	case schema.Array, schema.Map:
+		return []schema.Type{t.Nested.Key, t.Nested.Elem}
+	case schema.Struct:
+		for _, f := range t.Nested.Fields {
+			parts = append(parts, f.Type)
+		}
+	}
+	return parts
 }

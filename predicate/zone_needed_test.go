@@ -33,3 +33,32 @@ func TestCurrentDateNeedsZone(t *testing.T) {
 		}
 	}
 }
+
+func TestNestedCastsNeedZone(t *testing.T) {
+	table, err := schema.Parse(
+		`{"type":"struct","fields":[{"name":"t","type":"timestamp","nullable":true,"metadata":{}}]}`, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for cast, want := range map[string]bool{
+		"array(t) AS array<date>":                          true,
+		"array(t) AS array<bigint>":                        false,
+		"array(struct(1, t)) AS string":                    true,
+		"array(struct(1, t IS NULL)) AS string":            false,
+		"map('a', t) AS map<string,timestamp_ntz>":         true,
+		"struct(1, t) AS struct<a:string,b:timestamp>":     false,
+		"struct('2026', t) AS struct<a:timestamp,b:float>": true,
+	} {
+		e, err := predicate.Parse("CAST("+cast+") IS NULL", predicate.ParseOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := predicate.Bind(e, table, predicate.Env{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.NeedsZone(); got != want {
+			t.Errorf("%s: got %v", cast, got)
+		}
+	}
+}
