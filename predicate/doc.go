@@ -3,7 +3,7 @@
 //
 // Call [Parse] for SQL, or build an [Expr] with [Col], [Lit], [Eq], [AllOf] and their neighbors. [Bind] resolves its
 // names and types against a table, like Spark 4.1 in ANSI mode, and [Predicate.Eval] evaluates it on a row. An [Env]
-// has the time zone, the clock and the table's alias.
+// has the time zone, the clock and the table's alias. [ParseAssignments] parses the SET clause of an UPDATE.
 //
 // Valid SQL that can't be evaluated becomes [Opaque], and may match any row. SQL that Spark rejects is a [SyntaxError]
 // or a [BindError].

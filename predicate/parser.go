@@ -27,6 +27,19 @@ func Parse(sql string, o ParseOptions) (Expr, error) { return parse(sql, o, para
 
 // parse also adds the names in the text to names, which may be nil.
 func parse(sql string, o ParseOptions, params parameters, names *writtenNames) (Expr, error) {
+	p, err := newParser(sql, o, params, names)
+	if err != nil {
+		return nil, err
+	}
+	e, err := p.whole()
+	if err = cmp.Or(p.lexical, err); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// newParser returns a parser at the first token of a text.
+func newParser(sql string, o ParseOptions, params parameters, names *writtenNames) (*parser, error) {
 	if o.MaxLength == 0 {
 		o.MaxLength = DefaultMaxLength
 	}
@@ -46,11 +59,7 @@ func parse(sql string, o ParseOptions, params parameters, names *writtenNames) (
 		}
 	}
 	p.advance()
-	e, err := p.whole()
-	if err = cmp.Or(p.lexical, err); err != nil {
-		return nil, err
-	}
-	return e, nil
+	return p, nil
 }
 
 // parser is a precedence climbing parser with one token of lookahead. Methods are named after the syntax that they
