@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 )
 
@@ -39,7 +40,7 @@ func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (
 //
 //	result, err := table.Update(ctx, "status = 'new'", func(old arrow.RecordBatch) (arrow.RecordBatch, error) { … })
 //
-// To set columns to constants, pass [Set].
+// To set columns to constants, pass [Set]. For SQL expressions, call [Table.UpdateExpr].
 func (t *Table) Update(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error),
 ) (ChangeResult, error) {
@@ -61,7 +62,41 @@ func (t *Table) UpdateWith(
 	defer explain(&err)
 	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
-	return t.changes.Update(ctx, where, set, o)
+	return t.changes.Update(ctx, where, change.ByFunction(set), o)
+}
+
+// Assignments are the SET clause of [Table.UpdateExpr].
+type Assignments struct {
+	SQL  string // Spark SQL, such as "amount = amount * 1.1, status = upper(status)"
+	Args []any  // the values of the parameters (?) in SQL
+}
+
+// Assign returns the assignments in a text. Each ? stands for the next of args.
+func Assign(sql string, args ...any) Assignments { return Assignments{SQL: sql, Args: args} }
+
+// UpdateExpr sets columns to SQL expressions, in the rows for which a predicate is TRUE. It is [Table.UpdateExprWith]
+// without options.
+//
+//	result, err := table.UpdateExpr(ctx, "status = 'new'", deltaskip.Assign("amount = amount + ?, status = 'due'", 5))
+func (t *Table) UpdateExpr(ctx context.Context, where string, set Assignments) (ChangeResult, error) {
+	return t.UpdateExprWith(ctx, where, set, ChangeOptions{})
+}
+
+// UpdateExprWith sets columns, or fields of structs, to SQL expressions, in the rows for which a predicate is TRUE. It
+// makes one commit. o.Args has only the parameters of the predicate.
+//
+// All expressions see the old row. Each value is cast to its column's type, as in Spark's UPDATE in ANSI mode. So a
+// decimal is rounded, and an overflow is an error. An error in one row is a [*RowError], and nothing is written. Wrong
+// names and types are errors even if no row matches. So is an expression that this engine can't evaluate exactly, such
+// as rand() or a subquery. Otherwise UpdateExprWith behaves like [Table.UpdateWith].
+func (t *Table) UpdateExprWith(
+	ctx context.Context, where string, set Assignments, o ChangeOptions,
+) (_ ChangeResult, err error) {
+	ctx, explain := t.track(ctx)
+	defer explain(&err)
+	defer t.enter().Leave(ctx)
+	defer t.beginCall().End()
+	return t.changes.Update(ctx, where, assign.New(set.SQL, set.Args), o)
 }
 
 // Overwrite replaces rows of the table by those of a stream, in one commit: readers see the old rows or the new ones.

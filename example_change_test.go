@@ -125,6 +125,33 @@ func ExampleTable_AppendStream() {
 	// Output: version 2
 }
 
+func ExampleTable_UpdateExpr() {
+	ctx := context.Background()
+	table := bookingTable(ctx)
+	defer table.Close()
+
+	set := deltaskip.Assign("seats = seats + ?, guest = upper(guest)", 1)
+	result, err := table.UpdateExpr(ctx, "day = 'Monday'", set)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(result.RowsReplaced, "rows were updated")
+
+	type booking struct {
+		Guest string
+		Seats int64
+	}
+	for b, err := range deltaskip.ScanRows[booking](ctx, table, deltaskip.Where("seats > 4")) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(b.Guest, b.Seats)
+	}
+	// Output:
+	// 2 rows were updated
+	// B 5
+}
+
 func ExampleTable_Overwrite() {
 	ctx := context.Background()
 	table := bookingTable(ctx)

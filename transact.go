@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 )
 
@@ -100,7 +101,12 @@ func (tx *Tx) Delete(ctx context.Context, where string, args ...any) (ChangeResu
 func (tx *Tx) Update(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), args ...any,
 ) (ChangeResult, error) {
-	return tx.tx.Update(ctx, where, set, args)
+	return tx.tx.Update(ctx, where, change.ByFunction(set), args)
+}
+
+// UpdateExpr is like [Table.UpdateExpr]. Each ? in the predicate stands for the next of args.
+func (tx *Tx) UpdateExpr(ctx context.Context, where string, set Assignments, args ...any) (ChangeResult, error) {
+	return tx.tx.Update(ctx, where, assign.New(set.SQL, set.Args), args)
 }
 
 // Overwrite is like [Table.Overwrite]. The stream may be a scan of the transaction. Any other stream has to be made

@@ -64,7 +64,7 @@ func Update(
 	ctx context.Context, t Table, where conflict.Read,
 	set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options,
 ) (Result, error) {
-	return change.Update(ctx, targetOf(t), where, set, o)
+	return change.Update(ctx, targetOf(t), where, change.ByFunction(set), o)
 }
 
 func Upsert(ctx context.Context, t Table, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {

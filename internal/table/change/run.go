@@ -360,6 +360,11 @@ func (x *execution) planFor(txn *conflict.Transaction) error {
 	if x.work, err = x.plan(v); err != nil {
 		return err
 	}
+	if u := x.work.update; u != nil {
+		if err := u.set.Prepare(v.Schema, txn.Env); err != nil {
+			return err
+		}
+	}
 	x.view = v
 	return nil
 }

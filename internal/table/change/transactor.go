@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -57,9 +55,7 @@ func (s *Transactor) Delete(ctx context.Context, where string, o Options) (Resul
 }
 
 // Update is like [Transactor.Delete] for the function [Update].
-func (s *Transactor) Update(
-	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options,
-) (Result, error) {
+func (s *Transactor) Update(ctx context.Context, where string, set Setter, o Options) (Result, error) {
 	shared := func(tx *Tx) (Result, error) { return tx.Update(ctx, where, set, o.Args) }
 	alone := func(t Target) (Result, error) { return Update(ctx, t, conflict.Read{SQL: where}, set, o) }
 	return s.change(ctx, o, shared, &statement{operation: "UPDATE", where: where, args: o.Args, alone: alone})

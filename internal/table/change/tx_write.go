@@ -6,7 +6,6 @@ import (
 	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
@@ -106,12 +105,10 @@ func (tx *Tx) Delete(ctx context.Context, where string, args []any) (Result, err
 }
 
 // Update is like the function [Update].
-func (tx *Tx) Update(
-	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), args []any,
-) (Result, error) {
+func (tx *Tx) Update(ctx context.Context, where string, set Setter, args []any) (Result, error) {
 	edit := func() (e overlay.Edit, _ Result, err error) {
-		if set == nil {
-			return e, Result{}, errNoFunction
+		if err := set.Prepare(tx.snapshot.Schema, tx.snapshot.Txn.Env); err != nil {
+			return e, Result{}, err
 		}
 		if e, err = tx.removing(ctx, where, args); err != nil || len(e.Old) == 0 {
 			return e, Result{}, err
@@ -146,15 +143,13 @@ func (tx *Tx) readForWrite(ctx context.Context, chosen *overlay.Selector) ([]*ov
 	return tx.rows(ctx, chosen)
 }
 
-// updated passes rows through the function of an update.
-func (tx *Tx) updated(
-	ctx context.Context, old []*overlay.Row, set func(arrow.RecordBatch) (arrow.RecordBatch, error),
-) ([]*overlay.Row, error) {
+// updated passes rows through the setter of an update.
+func (tx *Tx) updated(ctx context.Context, old []*overlay.Row, set Setter) ([]*overlay.Row, error) {
 	batch, err := overlay.Batch(tx.snapshot.Files.ArrowSchema(), old, overlay.Memory)
 	if err != nil {
 		return nil, err
 	}
-	u := &update{set: set, setting: semaphore.NewWeighted(1)}
+	u := &update{set: set}
 	changed, err := u.apply(ctx, tx.snapshot.View, batch)
 	if err != nil {
 		return nil, err

@@ -2,14 +2,12 @@ package change
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
@@ -18,25 +16,14 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 )
 
-// Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema, and
-// returns a batch with a row for each of them, in the same order. Columns that this batch lacks keep their values. set
-// borrows its argument, and may return it if nothing changes. Update releases any other result. Calls of set don't
-// overlap.
-func Update(
-	ctx context.Context, t Target, where conflict.Read,
-	set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options,
-) (Result, error) {
-	if set == nil {
-		return Result{}, errNoFunction
-	}
+// Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema.
+func Update(ctx context.Context, t Target, where conflict.Read, set Setter, o Options) (Result, error) {
 	return runWhere(ctx, t, where, o, func(where conflict.Read) Work { return Updating(where, set, o, nil) })
 }
 
 // Updating returns the work of [Update]. confirm may refuse the commit of each attempt, and may be nil.
-func Updating(
-	where conflict.Read, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o Options, confirm func(Result) error,
-) Work {
-	u := &update{where, set, o.Files, semaphore.NewWeighted(1)}
+func Updating(where conflict.Read, set Setter, o Options, confirm func(Result) error) Work {
+	u := &update{where: where, set: set, files: o.Files}
 	w := Work{
 		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
 		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
@@ -48,8 +35,6 @@ func Updating(
 	}
 	return w
 }
-
-var errNoFunction = errors.New("an update needs a function that changes the rows")
 
 // Repeat returns n copies of the first row of a batch, for an update that sets constants. The caller releases them.
 func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
@@ -65,13 +50,11 @@ func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
 	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, n), nil
 }
 
-// An update passes the matching rows of each file through the caller's function.
+// An update passes the matching rows of each file through a setter.
 type update struct {
 	where conflict.Read
-	set   func(arrow.RecordBatch) (arrow.RecordBatch, error)
+	set   Setter
 	files datafile.Options
-
-	setting *semaphore.Weighted // keeps calls of set apart
 }
 
 // find is like [Work].Find, but also waits until its replacements have room.
@@ -137,7 +120,7 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 	if err != nil {
 		return nil, err
 	}
-	changed, err := u.call(ctx, old)
+	changed, err := u.set.Set(ctx, old, u.files.Allocator)
 	if err != nil {
 		return nil, err
 	}
@@ -173,29 +156,4 @@ func CheckFieldsKept(old, updated arrow.RecordBatch, given *arrow.Schema) error 
 		}
 	}
 	return nil
-}
-
-// call calls set when no other goroutine does. It returns a copy of the result, because the next call may fill the same
-// buffers. The caller releases the copy.
-func (u *update) call(ctx context.Context, old arrow.RecordBatch) (arrow.RecordBatch, error) {
-	if err := u.setting.Acquire(ctx, 1); err != nil {
-		return nil, err
-	}
-	defer u.setting.Release(1)
-	var changed arrow.RecordBatch
-	var err error
-	callProgram(ctx, func() { changed, err = u.set(old) })
-	if err != nil {
-		return nil, err
-	}
-	if changed == nil {
-		return nil, fmt.Errorf("the function returned no batch for %d rows", old.NumRows())
-	}
-	if err := datafile.CheckBatch(changed); err != nil {
-		return nil, err
-	}
-	if changed != old { // which its reader releases
-		defer changed.Release()
-	}
-	return copyBatch(changed, old.Columns(), u.files.Allocator)
 }

@@ -79,13 +79,14 @@ func checkLife(t *testing.T, mem memory.Allocator) {
 	upserting.Partial = true
 	must(deltaskip.UpsertRowsWith(ctx, table, upserting, []key{{2}, {7}}))
 	must(table.UpdateWith(ctx, "ID = 3", deltaskip.Set(key{8}), changing))
+	must(table.UpdateExprWith(ctx, "ID = 8", deltaskip.Assign("Amount = Amount + 1, Site = upper(Site)"), changing))
 	must(table.DeleteWith(ctx, "ID = 5 OR Amount IS NOT NULL OR Site IS NOT NULL", changing))
 	must(table.TransactWith(ctx, changing, func(tx *deltaskip.Tx) error {
 		err := deltaskip.AppendRowsIn(ctx, tx, []key{{9}})
 		checkOnlyIDs(t, tx.Scan(ctx, deltaskip.Query{Allocator: mem}), 7)
 		return err
 	}))
-	checkOnlyIDs(t, table.Changes(ctx, deltaskip.ChangeQuery{From: 2}), 11)
+	checkOnlyIDs(t, table.Changes(ctx, deltaskip.ChangeQuery{From: 2}), 13)
 	must(table.AddConstraint(ctx, "no_amount", "Amount IS NULL"))
 	must(deltaskip.AppendRowsWith(ctx, table, appending, []key{{10}}))
 	must(table.Compact(ctx, deltaskip.CompactOptions{Files: files}))

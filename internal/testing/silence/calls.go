@@ -160,6 +160,9 @@ var rowCalls = []Call{
 	write("Update", func(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
 		return t.Update(ctx, "id IN (1, 6)", deltaskip.Set(struct{ N int32 }{9}))
 	}),
+	write("UpdateExpr", func(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
+		return t.UpdateExpr(ctx, "id IN (1, 6)", deltaskip.Assign("n = n + ?", 9))
+	}),
 	write("Overwrite", func(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
 		return t.Overwrite(ctx, deltaskip.OverwriteOptions{Where: "id < 7"}, stream(rows(3, 1)))
 	}),

@@ -48,6 +48,7 @@ func TestRowsKeepTheIDsThatTheyGetDuringACall(t *testing.T) {
 	calls := map[string]func(stock) error{
 		"Upsert":     func(s stock) error { return errorOf(s.Upsert(ctx, s.batch(stockRow(3, 9)), "id")) },
 		"Update":     func(s stock) error { return errorOf(s.Update(ctx, "id = 3", set)) },
+		"UpdateExpr": func(s stock) error { return errorOf(s.UpdateExpr(ctx, "id = 3", deltaskip.Assign("v = 9"))) },
 		"Delete":     func(s stock) error { return errorOf(s.Delete(ctx, "id = 0")) },
 		"Compact":    func(s stock) error { return errorOf(s.Compact(ctx, deltaskip.CompactOptions{})) },
 		"Transact":   transact(deltaskip.ChangeOptions{}),

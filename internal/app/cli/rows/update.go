@@ -302,7 +302,7 @@ func (u *updating) commit(ctx context.Context, confirmed *int64) (live.ChangeRes
 		}
 		return nil
 	}
-	work := change.Updating(conflict.Read{SQL: u.where}, u.setValues, change.Options{}, confirm)
+	work := change.Updating(conflict.Read{SQL: u.where}, change.ByFunction(u.setValues), change.Options{}, confirm)
 	return u.change(ctx, u.table, work, u.userMetadata)
 }
 
