@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// This file finds values of --set and --where that probably don't mean what the user thinks.
+// This file finds values of --set, --set-expr and --where that probably don't mean what the user thinks.
 
 var (
 	likeSQL = regexp.MustCompile(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
@@ -37,9 +37,9 @@ func checkText(f arrow.Field, text string, table *schema.Table) error {
 	case setsAnother(text, table):
 		doubt = "is one text: to set several columns, repeat --set"
 	case isColumn(text, table):
-		doubt = "is a text, and not the value of that column"
+		doubt = "is a text, and not the value of that column: for that value, use --set-expr"
 	case likeSQL.MatchString(trimmed):
-		doubt = "looks like SQL, but --set takes a plain value without quotes"
+		doubt = "looks like SQL, but --set takes a plain value without quotes: for SQL, use --set-expr"
 	default:
 		return nil
 	}
@@ -60,7 +60,7 @@ func valueAdvice(text string, table *schema.Table) string {
 	case setsAnother(text, table):
 		return ": repeat --set for each column"
 	case likeSQL.MatchString(text) || isColumn(operand, table):
-		return ": --set takes a plain value without quotes, not SQL"
+		return ": --set takes a plain value without quotes, not SQL: for SQL, use --set-expr"
 	}
 	return ""
 }
@@ -75,17 +75,60 @@ func setsAnother(text string, table *schema.Table) bool {
 
 func isColumn(text string, table *schema.Table) bool { return base.ColumnNamed(text, table) != nil }
 
+// checkAssignments refuses the values of --set-expr that may have the wrong quotes, or have lost them in a shell.
+func checkAssignments(sql string, table *schema.Table) error {
+	list, err := predicate.ParseAssignments(sql, nil, table)
+	if err != nil {
+		return err
+	}
+	for _, a := range list {
+		c, err := table.Lookup(a.Column.Name...)
+		if err != nil {
+			return err
+		}
+		if c.Type.Kind == schema.String && hasOnlyNumbers(a.Value) { // 2026-01-31 would become '1994'
+			return base.Usagef("the new value of %s is a number, and the column is a string: put the text in single "+
+				"quotes, and the whole of --set-expr in double quotes; to store the number, add --verbatim", c)
+		}
+		if l := quotedNameIn(a.Value, table); l != nil {
+			return base.Usagef("the new value of %s: %s is a text: for the column, write %s; for the text, add "+
+				"--verbatim", c, l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
+		}
+	}
+	return nil
+}
+
+// hasOnlyNumbers reports whether an expression is a number, or arithmetic on numbers.
+func hasOnlyNumbers(e predicate.Expr) bool {
+	switch e := e.(type) {
+	case *predicate.Literal:
+		return e.Type().Kind >= schema.Byte && e.Type().Kind <= schema.Decimal
+	case *predicate.Arith:
+		return hasOnlyNumbers(e.L) && hasOnlyNumbers(e.R)
+	}
+	return false
+}
+
+// quotedNameIn returns a text with the name of a column, if an expression or a condition in it uses no column.
+// Otherwise it returns nil.
+func quotedNameIn(e predicate.Expr, table *schema.Table) *predicate.Literal {
+	if l := base.QuotedName(e, table); l != nil {
+		return l
+	}
+	for _, inner := range conditionsIn(e) {
+		if l := quotedNameIn(inner, table); l != nil {
+			return l
+		}
+	}
+	return nil
+}
+
 // checkQuotedNames refuses conditions such as 'Order ID' <> '1'. They use no column, so they match all rows or none.
 func checkQuotedNames(condition predicate.Expr, table *schema.Table) error {
-	if l := base.QuotedName(condition, table); l != nil {
+	if l := quotedNameIn(condition, table); l != nil {
 		return base.Usagef("%s in --where is a text, so its condition would match all rows or none: for the column, "+
 			"write %s; otherwise write true or false for that condition",
 			l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
-	}
-	for _, inner := range conditionsIn(condition) {
-		if err := checkQuotedNames(inner, table); err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/fielduse"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -38,6 +40,7 @@ type updateFlags struct {
 	where        string
 	set          []string // NAME=VALUE
 	null         []string
+	expressions  []string // NAME = SQL, …
 	verbatim     bool
 	userMetadata string
 }
@@ -45,26 +48,30 @@ type updateFlags struct {
 func (a *app) updateCommand() *cobra.Command {
 	var f updateFlags
 	cmd := &cobra.Command{
-		Use:   "update TABLE --where SQL --set NAME=VALUE",
-		Short: "Set columns to values, in the rows that match a predicate",
-		Long: `update sets columns to values in the rows for which a predicate is true, in one commit. A value is
-written as in a CSV file, without quotes, and is not an expression. Other columns keep their values.
-A struct is written in JSON. If it lacks a field in which a row has a value, update fails. To erase
-that value, add the field with null.
+		Use:   "update TABLE --where SQL (--set NAME=VALUE | --set-expr SQL)",
+		Short: "Set columns to values or expressions, in the rows that match a predicate",
+		Long: `update sets columns in the rows for which a predicate is true, in one commit. Other columns keep
+their values.
 
-A text that looks like SQL, NULL, the name of a column or a second assignment needs --verbatim.
+--set takes a value as in a CSV file, without quotes. A struct is written in JSON. If it lacks a
+field in which a row has a value, update fails. To erase that value, add the field with null. A text
+that looks like SQL, NULL, the name of a column or a second assignment needs --verbatim.
+
+--set-expr takes the SET clause of Spark's UPDATE. Its expressions see the old row, and are cast to
+the types of their columns. If one fails for a row, no row is updated.
 
 It counts the rows, shows a few, and asks first. If another number of rows matches by the time you
 answer, it asks again. Scripts add --yes.`,
 		Example: `  deltaskip update ./orders --where "id = 7" --set status=paid --set-null reminder
-  deltaskip update ./orders --where "status = 'new'" --set status=open --yes`,
+  deltaskip update ./orders --where "status = 'new'" --set status=open --yes
+  deltaskip update ./orders --where "id < 9" --set-expr "amount = amount * 1.1, status = 'due'"`,
 		Args: base.OneTable,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case f.where == "":
 				return base.Usagef("give --where SQL; --where true updates all rows")
-			case len(f.set)+len(f.null) == 0:
-				return base.Usagef("give --set NAME=VALUE or --set-null NAMES")
+			case len(f.set)+len(f.null)+len(f.expressions) == 0:
+				return base.Usagef("give --set NAME=VALUE, --set-null NAMES or --set-expr SQL")
 			}
 			if err := a.CheckWriting(f.Writing); err != nil {
 				return err
@@ -78,7 +85,9 @@ answer, it asks again. Scripts add --yes.`,
 		"update the rows for which this `SQL` predicate is true; - is standard input")
 	flags.StringArrayVar(&f.set, "set", nil, "give a column a value, `NAME=VALUE`; may be repeated")
 	flags.Var(base.NameList{Names: &f.null}, "set-null", "set the columns with these `NAMES` to NULL")
-	flags.BoolVar(&f.verbatim, "verbatim", false, "store the texts of --set even if they look like mistakes")
+	flags.StringArrayVar(&f.expressions, "set-expr", nil,
+		"set columns by `SQL`, such as \"n = n + 1, name = upper(name)\"; may be repeated")
+	flags.BoolVar(&f.verbatim, "verbatim", false, "store the new values even if they look like mistakes")
 	addUserMetadata(cmd, &f.userMetadata)
 	return cmd
 }
@@ -88,7 +97,7 @@ type updating struct {
 	*app
 	updateFlags
 	table  *base.Writable
-	values arrow.RecordBatch // one row
+	values arrow.RecordBatch // one row, from --set and --set-null; nil without these flags
 }
 
 func (a *app) update(ctx context.Context, name string, f updateFlags) (err error) {
@@ -103,10 +112,15 @@ func (a *app) update(ctx context.Context, name string, f updateFlags) (err error
 	if u.where, err = u.checkedWhere(); err != nil {
 		return err
 	}
-	if u.values, err = u.newValues(); err != nil {
+	if len(f.set)+len(f.null) > 0 {
+		if u.values, err = u.newValues(); err != nil {
+			return err
+		}
+		defer u.values.Release()
+	}
+	if err := u.checkExpressions(); err != nil {
 		return err
 	}
-	defer u.values.Release()
 	done, err := u.run(ctx)
 	if errors.Is(err, base.ErrDeclined) {
 		return err
@@ -264,10 +278,18 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 	if err != nil {
 		return planned, err
 	}
+	table, err := u.table.Columns()
+	if err != nil {
+		return planned, err
+	}
+	set := u.newSetter()
+	if err := set.Prepare(table, predicate.Env{Zone: zone, Now: time.Now()}); err != nil {
+		return planned, err
+	}
 	planned.Version = head.Version
 	for old, err := range u.table.Scan(ctx, live.Query{Where: u.where, Version: &head.Version}) {
 		if err == nil {
-			err = u.check(rules, old)
+			err = checkUpdated(ctx, rules, set, old)
 		}
 		if err != nil {
 			return planned, err
@@ -280,8 +302,8 @@ func (u *updating) try(ctx context.Context) (planned live.ChangeResult, err erro
 	return planned, u.refusalOfUpdate(ctx, u.table, conflict.Read{SQL: u.where})
 }
 
-func (u *updating) check(rules *datafile.Table, old arrow.RecordBatch) error {
-	changed, err := u.setValues(old)
+func checkUpdated(ctx context.Context, rules *datafile.Table, set change.Setter, old arrow.RecordBatch) error {
+	changed, err := set.Set(ctx, old, nil)
 	if err != nil {
 		return err
 	}
@@ -302,7 +324,7 @@ func (u *updating) commit(ctx context.Context, confirmed *int64) (live.ChangeRes
 		}
 		return nil
 	}
-	work := change.Updating(conflict.Read{SQL: u.where}, change.ByFunction(u.setValues), change.Options{}, confirm)
+	work := change.Updating(conflict.Read{SQL: u.where}, u.newSetter(), change.Options{}, confirm)
 	return u.change(ctx, u.table, work, u.userMetadata)
 }
 
