@@ -502,7 +502,7 @@ func castToDatetime(v Value, to schema.Type, env *Env) (lo, hi Value, err error)
 		}
 	case schema.Date:
 		ok := false
-		if local, ok = mulAdd(v.I, microsPerDay, 0); !ok {
+		if local, ok = civil.MulAdd(v.I, microsPerDay, 0); !ok {
 			return lo, hi, &EvalError{
 				Class: "ArithmeticException", Message: v.SQL() + " is out of the range of " + to.String(),
 			}
@@ -538,7 +538,7 @@ func numberToTimestamp(v Value, to schema.Type) (Value, error) {
 	switch k := v.Type.Kind; {
 	case integral(k):
 		// Spark's conversion saturates (java.util.concurrent.TimeUnit.SECONDS.toMicros).
-		if micros, ok := mulAdd(v.I, microsPerSecond, 0); ok {
+		if micros, ok := civil.MulAdd(v.I, microsPerSecond, 0); ok {
 			out.I = micros
 		} else if v.I < 0 {
 			out.I = math.MinInt64

@@ -2,8 +2,6 @@ package predicate
 
 import (
 	"errors"
-	"math"
-	"math/bits"
 	"strings"
 	"time"
 
@@ -16,70 +14,12 @@ const (
 	microsPerDay    = secondsPerDay * microsPerSecond
 )
 
-// mulAdd returns a*b+c, and false on overflow.
-func mulAdd(a, b, c int64) (int64, bool) {
-	hi, lo := bits.Mul64(uint64(max(a, -a)), uint64(max(b, -b)))
-	if hi != 0 || lo > 1<<63 {
-		return 0, false
-	}
-	product := int64(lo)
-	if (a < 0) != (b < 0) {
-		product = -product
-	} else if lo == 1<<63 {
-		return 0, false
-	}
-	sum := product + c
-	return sum, (sum > product) == (c > 0)
-}
-
 // formatDate formats a date as yyyy-MM-dd. Years after 9999 have a plus sign, and negative years a minus sign.
 func formatDate(days int64) string { return string(civil.AppendDate(nil, days)) }
 
 // formatTimestamp formats a timestamp as yyyy-MM-dd HH:mm:ss, with a fraction unless it is zero. A nil zone means UTC.
 func formatTimestamp(micros int64, zone *time.Location) string {
-	return string(civil.AppendShortTime(nil, localMicros(micros, zone), microsPerSecond, ' '))
-}
-
-// offsetAt returns the offset of a zone from UTC in seconds, at an instant in seconds since 1970.
-func offsetAt(second int64, zone *time.Location) int64 {
-	if zone == nil || zone == time.UTC {
-		return 0
-	}
-	_, offset := time.Unix(second, 0).In(zone).Zone()
-	return int64(offset)
-}
-
-// localMicros returns the wall clock time at an instant, in microseconds since 1970-01-01T00:00:00 on the wall clock.
-// It saturates.
-func localMicros(micros int64, zone *time.Location) int64 {
-	offset := offsetAt(civil.FloorDiv(micros, microsPerSecond), zone) * microsPerSecond
-	return saturatingAdd(micros, offset)
-}
-
-func saturatingAdd(a, b int64) int64 {
-	sum := a + b
-	if (sum > a) != (b > 0) && b != 0 {
-		if b > 0 {
-			return math.MaxInt64
-		}
-		return math.MinInt64
-	}
-	return sum
-}
-
-// instantMicros returns the instant of a wall clock time. It is the inverse of localMicros. If the wall clock time
-// occurs twice, the result is the earlier instant. If it is skipped, the result is later by the length of the gap
-// (java.time.ZonedDateTime.of).
-func instantMicros(local int64, zone *time.Location) int64 {
-	second := civil.FloorDiv(local, microsPerSecond)
-	before := offsetAt(second-secondsPerDay, zone)
-	if before != offsetAt(second-before, zone) {
-		// The offset changed within the last day. If neither offset yields this wall clock time, it is skipped.
-		if after := offsetAt(second+secondsPerDay, zone); offsetAt(second-after, zone) == after && after != before {
-			return saturatingAdd(local, -after*microsPerSecond)
-		}
-	}
-	return saturatingAdd(local, -before*microsPerSecond)
+	return string(civil.AppendShortTime(nil, civil.Local(micros, zone), microsPerSecond, ' '))
 }
 
 // trimAll removes spaces and the control characters of ASCII from both ends, like UTF8String.trimAll.
@@ -239,9 +179,9 @@ func isTimeAlone(s string) bool {
 func (w wallClock) micros() (int64, bool) {
 	if w.days < 0 {
 		// On the first day of the range, midnight is out of range but later times may not be.
-		return mulAdd(w.days+1, microsPerDay, w.time-microsPerDay)
+		return civil.MulAdd(w.days+1, microsPerDay, w.time-microsPerDay)
 	}
-	return mulAdd(w.days, microsPerDay, w.time)
+	return civil.MulAdd(w.days, microsPerDay, w.time)
 }
 
 // readTimestamp parses a wall clock time and its zone. If the text has no zone, it returns the given one. ok and err

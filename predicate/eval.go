@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"unicode/utf8"
 
+	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -228,11 +229,11 @@ func evalLike(e *Like, env *Env, row Row) (Value, error) {
 			return Value{}, err
 		}
 	}
-	tokens, err := parseLike(p, e.Escape)
+	like, err := parseLike(p, e.Escape)
 	if err != nil {
 		return Value{}, err
 	}
-	return BoolOf(matchLike(text, tokens)), nil
+	return BoolOf(like.Match(text)), nil
 }
 
 // evalCall returns an UnsupportedError for inexact results. Comparisons use evalNear instead, because an inexact result
@@ -325,7 +326,7 @@ func ArithValue(op ArithOp, a, b Value, result schema.Type) (Value, error) {
 		if op == Sub {
 			sign = -1
 		}
-		n, ok := mulAdd(sign, b.I, a.I)
+		n, ok := civil.MulAdd(sign, b.I, a.I)
 		if !ok || ofMonths(result) && !fitsBits(n, 32) {
 			return Value{}, &EvalError{Class: "INTERVAL_ARITHMETIC_OVERFLOW", Message: "interval overflow"}
 		}
@@ -358,11 +359,11 @@ func minusDatetime(a, b Value, result schema.Type, env *Env) (Value, error) {
 	case schema.Date:
 		unit = microsPerDay
 	case schema.Timestamp:
-		x, y = localMicros(x, env.zone()), localMicros(y, env.zone())
+		x, y = civil.Local(x, env.zone()), civil.Local(y, env.zone())
 	}
-	n, ok := mulAdd(-1, y, x)
+	n, ok := civil.MulAdd(-1, y, x)
 	if ok {
-		n, ok = mulAdd(n, unit, 0)
+		n, ok = civil.MulAdd(n, unit, 0)
 	}
 	if !ok {
 		return Value{}, &EvalError{
@@ -377,12 +378,12 @@ func arithIntegral(op ArithOp, a, b int64, result schema.Type) (Value, error) {
 	ok := true
 	switch op {
 	case Add:
-		n, ok = mulAdd(1, a, b)
+		n, ok = civil.MulAdd(1, a, b)
 	case Sub:
 		n = a - b
 		ok = (n < a) == (b > 0)
 	case Mul:
-		n, ok = mulAdd(a, b, 0)
+		n, ok = civil.MulAdd(a, b, 0)
 	case IntDiv:
 		if b == 0 {
 			return Value{}, divideByZero()

@@ -56,8 +56,9 @@ var errTooLong = &UnsupportedError{Reason: "a string of more than 1 MiB"}
 func bounded(eval evalFunc) evalFunc {
 	return func(env *Env, args []Value, result schema.Type) (Value, error) {
 		total := 0
-		for _, a := range args {
-			if a.sealed() {
+		for i := range args {
+			a := &args[i] // a Value is large, and this runs for each row
+			if a.Type.Kind.Container() && a.sealed() {
 				return Value{}, errSealed
 			}
 			total += len(a.S)

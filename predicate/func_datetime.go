@@ -23,47 +23,29 @@ var datetimeAliases = map[string]string{
 
 var datetimeFunctions = []Function{
 	// Fields of dates and times. The binder casts timestamps to dates for the fields of dates.
-	{Name: "year", NullIn: true, Resolve: signature(toInteger, 0, aDate), Monotonic: moves(NonDecreasing),
-		Eval: ofDate(func(days int64) int64 {
-			year, _, _ := civil.Date(days)
-			return year
-		})},
-	{Name: "quarter", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(func(days int64) int64 {
-		_, month, _ := civil.Date(days)
-		return int64(month+2) / 3
-	})},
-	{Name: "month", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(func(days int64) int64 {
-		_, month, _ := civil.Date(days)
-		return int64(month)
-	})},
-	{Name: "dayofmonth", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(func(days int64) int64 {
-		_, _, day := civil.Date(days)
-		return int64(day)
-	})},
-	{Name: "dayofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(dayOfYear)},
-	{Name: "dayofweek", NullIn: true, Resolve: signature(toInteger, 0, aDate),
-		Eval: ofDate(func(days int64) int64 { return (weekday(days)+1)%7 + 1 })},
-	{Name: "weekday", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(weekday)},
-	{Name: "weekofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate(func(days int64) int64 {
-		return (dayOfYear(thursday(days))-1)/7 + 1
-	})},
+	{Name: "year", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("year"),
+		Monotonic: moves(NonDecreasing)},
+	{Name: "quarter", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("quarter")},
+	{Name: "month", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("month")},
+	{Name: "dayofmonth", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofmonth")},
+	{Name: "dayofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofyear")},
+	{Name: "dayofweek", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofweek")},
+	{Name: "weekday", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekday")},
+	{Name: "weekofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekofyear")},
 	{Name: "dayname", NullIn: true, Resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
-		return StringOf(weekdayNames[weekday(a[0].I)][:3])
+		return StringOf(civil.WeekdayNames[civil.Weekday(a[0].I)][:3])
 	})},
 	{Name: "monthname", NullIn: true, Resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
 		_, month, _ := civil.Date(a[0].I)
-		return StringOf(monthNames[month-1][:3])
+		return StringOf(civil.MonthNames[month-1][:3])
 	})},
-	{Name: "hour", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp),
-		Eval: ofTime(func(micros int64) int64 { return micros / microsPerHour })},
-	{Name: "minute", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp),
-		Eval: ofTime(func(micros int64) int64 { return micros / microsPerMinute % 60 })},
-	{Name: "second", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp),
-		Eval: ofTime(func(micros int64) int64 { return micros / microsPerSecond % 60 })},
+	{Name: "hour", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("hour")},
+	{Name: "minute", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("minute")},
+	{Name: "second", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("second")},
 	{Name: "date_part", NullIn: true, Zoned: true, Resolve: resolveDatePart, Eval: datePart,
 		Monotonic: func(args []Expr) Direction {
 			if field, ok := literalAt(args, 0); ok {
-				if name := datePartNames[strings.ToUpper(field.S)]; (name == "year" || name == "yearofweek") &&
+				if name := civil.FieldNamed(field.S); (name == "year" || name == "yearofweek") &&
 					!isLiteral(args[1]) {
 					return NonDecreasing
 				}
@@ -82,7 +64,7 @@ var datetimeFunctions = []Function{
 		}, Monotonic: moves(NonDecreasing, NonIncreasing)},
 	{Name: "add_months", NullIn: true, Resolve: signature(toDate, 0, aDate, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
-			days := addMonths(a[0].I, a[1].I)
+			days := civil.AddMonths(a[0].I, a[1].I)
 			if days != int64(int32(days)) {
 				return Value{}, &EvalError{Class: "ARITHMETIC_OVERFLOW", Message: "the date is out of range"}
 			}
@@ -92,27 +74,26 @@ var datetimeFunctions = []Function{
 		Resolve: signature(toDouble, 1, aTimestamp, aTimestamp, aBoolean), Eval: monthsBetween},
 	{Name: "last_day", NullIn: true, Resolve: signature(toDate, 0, aDate), Monotonic: moves(NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
-			year, month, _ := civil.Date(a[0].I)
-			return int32OrDoubt(t, civil.Days(year, month, civil.DaysIn(year, month)))
+			return int32OrDoubt(t, civil.LastDay(a[0].I))
 		}},
 	{Name: "next_day", NullIn: true, Resolve: signature(toDate, 0, aDate, aString), Eval: nextDay,
 		Monotonic: moves(NonDecreasing)},
 	{Name: "trunc", NullIn: true, Resolve: signature(toDate, 0, aDate, aString), Monotonic: moves(NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
-			unit := truncationUnits[strings.ToUpper(a[1].S)]
-			if unit < toWeek {
+			unit := civil.UnitNamed(a[1].S)
+			if unit < civil.ToWeek {
 				return NullOf(t), nil
 			}
-			return int32OrDoubt(t, truncateDate(a[0].I, unit))
+			return int32OrDoubt(t, civil.TruncateDate(a[0].I, unit))
 		}},
 	{Name: "date_trunc", offset: offsetCancels, NullIn: true, Zoned: true,
 		Resolve: signature(toTimestamp, 0, aString, aTimestamp), Monotonic: moves(Unordered, NonDecreasing),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
-			unit := truncationUnits[strings.ToUpper(a[0].S)]
-			if unit == noUnit {
+			unit := civil.UnitNamed(a[0].S)
+			if unit == civil.NoUnit {
 				return NullOf(t), nil
 			}
-			micros, ok := truncateTimestamp(a[1].I, unit, env.zone())
+			micros, ok := civil.TruncateTime(a[1].I, unit, env.zone())
 			if !ok {
 				return Value{}, errTimeRange
 			}
@@ -181,12 +162,12 @@ var datetimeFunctions = []Function{
 	{Name: "from_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
-			return Value{Type: t, I: localMicros(a[0].I, zone)}, err
+			return Value{Type: t, I: civil.Local(a[0].I, zone)}, err
 		}},
 	{Name: "to_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
-			return Value{Type: t, I: instantMicros(a[0].I, zone)}, err
+			return Value{Type: t, I: civil.Instant(a[0].I, zone)}, err
 		}},
 	{Name: "convert_timezone", named: true, NullIn: true, Zoned: true, Resolve: resolveConvertTimezone,
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
@@ -196,7 +177,7 @@ var datetimeFunctions = []Function{
 				a = a[1:]
 			}
 			to, err2 := zoneArgument(a[0].S)
-			return Value{Type: t, I: localMicros(instantMicros(a[1].I, from), to)}, errors.Join(err, err2)
+			return Value{Type: t, I: civil.Local(civil.Instant(a[1].I, from), to)}, errors.Join(err, err2)
 		}},
 
 	// Formatting and parsing.
@@ -205,7 +186,7 @@ var datetimeFunctions = []Function{
 	{Name: "from_unixtime", NullIn: true, Zoned: true,
 		Resolve: withFormat(forPrinting, signature(toString, 1, aLong, aString)),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
-			micros, ok := mulAdd(a[0].I, microsPerSecond, 0)
+			micros, ok := civil.MulAdd(a[0].I, microsPerSecond, 0)
 			if !ok {
 				return Value{}, errTimeRange
 			}
@@ -241,7 +222,7 @@ var datetimeFunctions = []Function{
 	// Current time.
 	{Name: "current_date", offset: offsetShifts, clock: true, Zoned: true, Resolve: signature(toDate, 0),
 		Eval: present(func(env *Env, micros int64) Value {
-			return IntOf(schema.Date, civil.FloorDiv(localMicros(micros, env.zone()), microsPerDay))
+			return IntOf(schema.Date, civil.FloorDiv(civil.Local(micros, env.zone()), microsPerDay))
 		})},
 	{Name: "current_timestamp", clock: true, Resolve: signature(toTimestamp, 0),
 		Eval: present(func(_ *Env, micros int64) Value {
@@ -249,7 +230,7 @@ var datetimeFunctions = []Function{
 		})},
 	{Name: "localtimestamp", offset: offsetShifts, clock: true, Zoned: true,
 		Resolve: signature(always(schema.TimestampNTZ), 0), Eval: present(func(env *Env, micros int64) Value {
-			return IntOf(schema.TimestampNTZ, localMicros(micros, env.zone()))
+			return IntOf(schema.TimestampNTZ, civil.Local(micros, env.zone()))
 		})},
 }
 
@@ -274,14 +255,6 @@ var (
 
 var errTimeRange = &UnsupportedError{Reason: "dates beyond the range of their type"}
 
-var (
-	weekdayNames = [...]string{"Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"}
-	monthNames   = [...]string{
-		"January", "February", "March", "April", "May", "June", "July", "August", "September", "October",
-		"November", "December",
-	}
-)
-
 // aDayCount accepts integers other than long, and strings.
 func aDayCount(t schema.Type) (schema.Type, bool) {
 	switch t.Kind {
@@ -292,14 +265,16 @@ func aDayCount(t schema.Type) (schema.Type, bool) {
 }
 
 // ofDate returns the Eval of a function that returns a field of a date.
-func ofDate(field func(days int64) int64) evalFunc {
+func ofDate(name string) evalFunc {
+	field := civil.DateFields[name]
 	return pure(func(a []Value) Value { return IntOf(schema.Integer, field(a[0].I)) })
 }
 
-// ofTime returns the Eval of a function that returns a field of the time of day. The time of day is in microseconds.
-func ofTime(field func(micros int64) int64) evalFunc {
+// ofTime returns the Eval of a function that returns a field of the time of day.
+func ofTime(name string) evalFunc {
+	field := civil.TimeFields[name]
 	return func(env *Env, a []Value, t schema.Type) (Value, error) {
-		return Value{Type: t, I: field(timeOfDay(a[0], env))}, nil
+		return Value{Type: t, I: field(wallMicros(a[0], env))}, nil
 	}
 }
 
@@ -308,42 +283,8 @@ func wallMicros(v Value, env *Env) int64 {
 	if v.Type.Kind == schema.TimestampNTZ {
 		return v.I
 	}
-	return localMicros(v.I, env.zone())
+	return civil.Local(v.I, env.zone())
 }
-
-func timeOfDay(v Value, env *Env) int64 {
-	wall := wallMicros(v, env)
-	return wall - civil.FloorDiv(wall, microsPerDay)*microsPerDay
-}
-
-// weekday returns the day of the week; Monday is 0.
-func weekday(days int64) int64 { return (days + 3) - civil.FloorDiv(days+3, 7)*7 }
-
-func dayOfYear(days int64) int64 {
-	year, _, _ := civil.Date(days)
-	return days - civil.Days(year, 1, 1) + 1
-}
-
-// thursday returns the Thursday of the same ISO week. The week belongs to the year of its Thursday.
-func thursday(days int64) int64 { return days - weekday(days) + 3 }
-
-// datePartNames maps the fields of EXTRACT and date_part to the functions that evaluate them.
-var datePartNames = func() map[string]string {
-	names := map[string]string{}
-	for name, spellings := range map[string]string{
-		"year": "YEAR Y YEARS YR YRS", "yearofweek": "YEAROFWEEK", "quarter": "QUARTER QTR",
-		"month":      "MONTH MON MONS MONTHS",
-		"weekofyear": "WEEK W WEEKS", "dayofmonth": "DAY D DAYS", "dayofweek": "DAYOFWEEK DOW",
-		"weekday":   "DAYOFWEEK_ISO DOW_ISO",
-		"dayofyear": "DOY", "hour": "HOUR H HOURS HR HRS", "minute": "MINUTE M MIN MINS MINUTES",
-		"second": "SECOND S SEC SECONDS SECS",
-	} {
-		for s := range strings.FieldsSeq(spellings) {
-			names[s] = name
-		}
-	}
-	return names
-}()
 
 func resolveDatePart(args []Expr) ([]schema.Type, schema.Type, error) {
 	if len(args) != 2 {
@@ -359,7 +300,7 @@ func resolveDatePart(args []Expr) ([]schema.Type, schema.Type, error) {
 		}
 	}
 	p, t := aDate, schema.Type{Kind: schema.Integer}
-	switch datePartNames[strings.ToUpper(field.S)] {
+	switch civil.FieldNamed(field.S) {
 	case "":
 		return nil, t, &BindError{
 			Class: "INVALID_EXTRACT_FIELD", Message: "date_part does not take the field " + field.S,
@@ -373,16 +314,14 @@ func resolveDatePart(args []Expr) ([]schema.Type, schema.Type, error) {
 }
 
 func datePart(env *Env, a []Value, t schema.Type) (Value, error) {
-	switch name := datePartNames[strings.ToUpper(a[0].S)]; name {
+	switch name := civil.FieldNamed(a[0].S); name {
 	case "second": // including the fraction
-		return DecimalOf(decimal128.FromI64(timeOfDay(a[1], env)%microsPerMinute), t.Precision, t.Scale), nil
-	case "yearofweek":
-		year, _, _ := civil.Date(thursday(a[1].I))
-		return Value{Type: t, I: year}, nil
-	case "weekday": // Monday is 1 here
-		return Value{Type: t, I: weekday(a[1].I) + 1}, nil
+		micros := civil.TimeOfDay(wallMicros(a[1], env)) % microsPerMinute
+		return DecimalOf(decimal128.FromI64(micros), t.Precision, t.Scale), nil
+	case "hour", "minute":
+		return Value{Type: t, I: civil.TimeFields[name](wallMicros(a[1], env))}, nil
 	default:
-		return registry[name].Eval(env, a[1:], t)
+		return Value{Type: t, I: civil.DateFields[name](a[1].I)}, nil
 	}
 }
 
@@ -398,29 +337,19 @@ func addDays(sign int64) evalFunc {
 	return func(_ *Env, a []Value, t schema.Type) (Value, error) { return int32OrDoubt(t, a[0].I+sign*a[1].I) }
 }
 
-// addMonths adds months to a date. If the resulting month is too short for the day, it returns the last day of that
-// month.
-func addMonths(days, months int64) int64 {
-	year, month, day := civil.Date(days)
-	total := year*12 + int64(month-1) + months
-	year = civil.FloorDiv(total, 12)
-	month = int(total-year*12) + 1
-	return civil.Days(year, month, min(day, civil.DaysIn(year, month)))
-}
-
 func monthsBetween(env *Env, a []Value, _ schema.Type) (Value, error) {
 	var months, day, untilEnd, seconds [2]int64
 	for i, v := range a[:2] {
-		days := civil.FloorDiv(localMicros(v.I, env.zone()), microsPerDay)
+		days := civil.FloorDiv(civil.Local(v.I, env.zone()), microsPerDay)
 		y, m, d := civil.Date(days)
 		months[i] = y*12 + int64(m)
 		day[i] = int64(d)
 		untilEnd[i] = int64(civil.DaysIn(y, m) - d)
-		midnight, ok := mulAdd(days, microsPerDay, 0)
+		midnight, ok := civil.MulAdd(days, microsPerDay, 0)
 		if !ok {
 			return Value{}, errTimeRange
 		}
-		seconds[i] = (v.I - instantMicros(midnight, env.zone())) / microsPerSecond
+		seconds[i] = (v.I - civil.Instant(midnight, env.zone())) / microsPerSecond
 	}
 	diff := float64(months[0] - months[1])
 	if day[0] != day[1] && (untilEnd[0] != 0 || untilEnd[1] != 0) {
@@ -434,101 +363,10 @@ func monthsBetween(env *Env, a []Value, _ schema.Type) (Value, error) {
 }
 
 func nextDay(_ *Env, a []Value, t schema.Type) (Value, error) {
-	name := strings.ToUpper(a[1].S)
-	for i, full := range weekdayNames {
-		full = strings.ToUpper(full)
-		if name == full[:2] || name == full[:3] || name == full {
-			ahead := (int64(i) - weekday(a[0].I) + 7) % 7
-			if ahead == 0 {
-				ahead = 7
-			}
-			return int32OrDoubt(t, a[0].I+ahead)
-		}
+	if day, ok := civil.WeekdayNamed(a[1].S); ok {
+		return int32OrDoubt(t, civil.NextDay(a[0].I, day))
 	}
 	return Value{}, &EvalError{Class: "ILLEGAL_DAY_OF_WEEK", Message: a[1].S + " is not a day of the week"}
-}
-
-// A truncation is a unit of trunc and date_trunc. The constants are in order of length.
-type truncation int
-
-const (
-	noUnit truncation = iota
-	toMicrosecond
-	toMillisecond
-	toSecond
-	toMinute
-	toHour
-	toDay
-	toWeek
-	toMonth
-	toQuarter
-	toYear
-)
-
-var truncationUnits = map[string]truncation{
-	"MICROSECOND": toMicrosecond, "MILLISECOND": toMillisecond, "SECOND": toSecond, "MINUTE": toMinute, "HOUR": toHour,
-	"DAY": toDay, "DD": toDay, "WEEK": toWeek, "MON": toMonth, "MONTH": toMonth, "MM": toMonth, "QUARTER": toQuarter,
-	"YEAR": toYear, "YYYY": toYear, "YY": toYear,
-}
-
-// truncateDate returns the first day of the week, month, quarter or year.
-func truncateDate(days int64, unit truncation) int64 {
-	year, month, _ := civil.Date(days)
-	switch unit {
-	case toWeek:
-		return days - weekday(days)
-	case toMonth:
-		return civil.Days(year, month, 1)
-	case toQuarter:
-		return civil.Days(year, month-(month-1)%3, 1)
-	}
-	return civil.Days(year, 1, 1)
-}
-
-// truncateTimestamp returns the start of the unit that includes the timestamp, and false if it is out of range.
-func truncateTimestamp(micros int64, unit truncation, zone *time.Location) (int64, bool) {
-	local := localMicros(micros, zone)
-	whole := func(t, size int64) (int64, bool) { return mulAdd(civil.FloorDiv(t, size), size, 0) }
-	switch unit {
-	case toMicrosecond:
-		return micros, true
-	case toMillisecond:
-		return whole(micros, 1000)
-	case toSecond:
-		return whole(micros, microsPerSecond)
-	case toMinute, toHour:
-		size := int64(microsPerMinute)
-		if unit == toHour {
-			size = microsPerHour
-		}
-		start, ok := whole(local, size)
-		return sameOffset(micros, start, zone), ok
-	}
-	days := civil.FloorDiv(local, microsPerDay)
-	if unit != toDay {
-		days = truncateDate(days, unit)
-	}
-	start, ok := mulAdd(days, microsPerDay, 0)
-	return instantMicros(start, zone), ok
-}
-
-// sameOffset returns the instant of a wall clock time. If the wall clock time occurs twice, it returns the instant with
-// the same offset as micros (java.time.ZonedDateTime.ofLocal with a preferred offset).
-func sameOffset(micros, local int64, zone *time.Location) int64 {
-	offset := offsetAt(civil.FloorDiv(micros, microsPerSecond), zone)
-	instant := saturatingAdd(local, -offset*microsPerSecond)
-	if offsetAt(civil.FloorDiv(instant, microsPerSecond), zone) == offset {
-		return instant
-	}
-	return instantMicros(local, zone)
-}
-
-// datetimeUnitSizes are the sizes of the units of timestampadd and timestampdiff, in months or in microseconds.
-var datetimeUnitSizes = map[string]struct{ months, micros int64 }{
-	"YEAR": {months: 12}, "QUARTER": {months: 3}, "MONTH": {months: 1}, "WEEK": {micros: 7 * microsPerDay},
-	"DAY":       {micros: microsPerDay},
-	"DAYOFYEAR": {micros: microsPerDay}, "HOUR": {micros: microsPerHour}, "MINUTE": {micros: microsPerMinute},
-	"SECOND": {micros: microsPerSecond}, "MILLISECOND": {micros: 1000}, "MICROSECOND": {micros: 1},
 }
 
 func resolveTimestampAdd(args []Expr) ([]schema.Type, schema.Type, error) {
@@ -539,10 +377,8 @@ func resolveTimestampAdd(args []Expr) ([]schema.Type, schema.Type, error) {
 	return types, types[2], nil
 }
 
-// timestampAdd adds units of a day or longer on the calendar of the time zone, so the wall clock shows the same time of
-// day afterwards. It adds shorter units as elapsed time.
 func timestampAdd(env *Env, a []Value, t schema.Type) (Value, error) {
-	unit, known := datetimeUnitSizes[strings.ToUpper(a[0].S)]
+	unit, known := civil.SpanNamed(a[0].S)
 	if !known {
 		return Value{}, &UnsupportedError{Reason: "the unit " + a[0].S}
 	}
@@ -550,21 +386,7 @@ func timestampAdd(env *Env, a []Value, t schema.Type) (Value, error) {
 	if t.Kind == schema.TimestampNTZ {
 		zone = time.UTC
 	}
-	var micros int64
-	ok := true
-	switch {
-	case unit.months != 0:
-		months, fits := mulAdd(a[1].I, unit.months, 0)
-		if ok = fits && months == int64(int32(months)); ok {
-			micros, ok = plusMonths(a[2].I, months, zone)
-		}
-	case unit.micros < microsPerDay:
-		micros, ok = mulAdd(a[1].I, unit.micros, a[2].I)
-	default:
-		var moved int64
-		moved, ok = mulAdd(a[1].I, unit.micros, localMicros(a[2].I, zone))
-		micros = sameOffset(a[2].I, moved, zone)
-	}
+	micros, ok := unit.Add(a[2].I, a[1].I, zone)
 	if !ok {
 		return Value{}, &EvalError{Class: "DATETIME_OVERFLOW", Message: "timestampadd leaves the range of timestamps"}
 	}
@@ -575,11 +397,11 @@ func timestampAdd(env *Env, a []Value, t schema.Type) (Value, error) {
 // because the time of day doesn't change.
 func disorderOfAdd(args []Expr, offsetChanges bool) (micros int64) {
 	name, _ := literalAt(args, 0)
-	unit := datetimeUnitSizes[strings.ToUpper(name.S)]
-	if isLiteral(args[2]) || unit.months == 0 && unit.micros < microsPerDay {
+	unit, _ := civil.SpanNamed(name.S)
+	if isLiteral(args[2]) || unit.Months == 0 && unit.Micros < microsPerDay {
 		return 0
 	}
-	if unit.months != 0 { // several days map to the last day of a shorter month, and each keeps its time of day
+	if unit.Months != 0 { // several days map to the last day of a shorter month, and each keeps its time of day
 		micros += microsPerDay
 	}
 	// Wall clock times that the time zone skips are moved to later times.
@@ -593,52 +415,23 @@ func disorderOfAdd(args []Expr, offsetChanges bool) (micros int64) {
 // doesn't count. Between two months, that day can count as several.
 func disorderOfDiff(args []Expr, _ bool) int64 {
 	name, _ := literalAt(args, 0)
-	if datetimeUnitSizes[strings.ToUpper(name.S)].months == 0 || isLiteral(args[1]) {
+	unit, _ := civil.SpanNamed(name.S)
+	if unit.Months == 0 || isLiteral(args[1]) {
 		return 0
 	}
 	return 1
 }
 
-// plusMonths adds months on the calendar of a time zone. The wall clock shows the same time of day afterwards.
-func plusMonths(micros, months int64, zone *time.Location) (int64, bool) {
-	local := localMicros(micros, zone)
-	days := civil.FloorDiv(local, microsPerDay)
-	moved, ok := mulAdd(addMonths(days, months), microsPerDay, local-days*microsPerDay)
-	return sameOffset(micros, moved, zone), ok
-}
-
 func timestampDiff(env *Env, a []Value, t schema.Type) (Value, error) {
-	name := strings.ToUpper(a[0].S)
-	unit, known := datetimeUnitSizes[name]
-	if !known || name == "DAYOFYEAR" {
+	unit, known := civil.SpanNamed(a[0].S)
+	if !known || strings.EqualFold(a[0].S, "DAYOFYEAR") {
 		return Value{}, &UnsupportedError{Reason: "the unit " + a[0].S}
 	}
-	from, to := wallMicros(a[1], env), wallMicros(a[2], env)
-	if unit.months == 0 {
-		diff := to - from
-		if (to < from) != (diff < 0) {
-			return Value{}, errTimeRange
-		}
-		return Value{Type: t, I: diff / unit.micros}, nil
+	n, ok := unit.Between(wallMicros(a[1], env), wallMicros(a[2], env))
+	if !ok {
+		return Value{}, errTimeRange
 	}
-	// Only whole days count, so the end moves toward the start until both have the same time of day.
-	start := civil.FloorDiv(from, microsPerDay)
-	days := int64(uint64(max(from, to)-min(from, to)) / microsPerDay) // the distance may need all 64 bits
-	if to < from {
-		return Value{Type: t, I: -wholeMonths(start-days, start) / unit.months}, nil
-	}
-	return Value{Type: t, I: wholeMonths(start, start+days) / unit.months}, nil
-}
-
-// wholeMonths counts the months from a date to a later one. From January 31, a month is complete on March 1.
-func wholeMonths(first, last int64) int64 {
-	firstYear, firstMonth, firstDay := civil.Date(first)
-	lastYear, lastMonth, lastDay := civil.Date(last)
-	months := 12*(lastYear-firstYear) + int64(lastMonth-firstMonth)
-	if lastDay < firstDay {
-		return months - 1
-	}
-	return months
+	return Value{Type: t, I: n}, nil
 }
 
 func outOfBounds(what string) error {
@@ -691,14 +484,14 @@ func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 	if hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60*microsPerSecond {
 		return Value{}, outOfBounds(fmt.Sprintf("the time %d:%d", hour, minute))
 	}
-	local, ok := mulAdd(days, microsPerDay, hour*microsPerHour+minute*microsPerMinute+second)
+	local, ok := civil.MulAdd(days, microsPerDay, hour*microsPerHour+minute*microsPerMinute+second)
 	if !ok {
 		return Value{}, overflow("the timestamp")
 	}
 	if t.Kind == schema.TimestampNTZ {
 		return Value{Type: t, I: local}, nil
 	}
-	return Value{Type: t, I: instantMicros(local, zone)}, nil
+	return Value{Type: t, I: civil.Instant(local, zone)}, nil
 }
 
 // nullOnError returns NULL if eval fails with an error that Spark would raise.
@@ -718,7 +511,7 @@ func epoch(unit int64) evalFunc {
 
 func fromEpoch(unit int64) evalFunc {
 	return func(_ *Env, a []Value, t schema.Type) (Value, error) {
-		micros, ok := mulAdd(a[0].I, unit, 0)
+		micros, ok := civil.MulAdd(a[0].I, unit, 0)
 		if unit == 1 {
 			micros, ok = a[0].I, true
 		}

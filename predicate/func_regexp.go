@@ -10,6 +10,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -129,7 +130,7 @@ func withPattern(extent bool, f func(p *pattern, a []Value) (Value, error)) eval
 			return Value{}, errInvalidUTF8
 		case p.lines && strings.ContainsAny(s, "\n\r\u0085\u2028\u2029"):
 			return Value{}, &UnsupportedError{Reason: "a regular expression on several lines"}
-		case p.ascii && strings.IndexFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) >= 0:
+		case p.ascii && !sqltext.IsASCII(s):
 			return Value{}, &UnsupportedError{Reason: "a regular expression about words or case outside ASCII"}
 		case extent && p.loops:
 			return Value{}, &UnsupportedError{Reason: "what a regular expression with repeated groups matches"}
@@ -150,6 +151,7 @@ func compilePattern(java string) (*pattern, error) {
 	if p, ok := patterns.m[java]; ok {
 		return p, nil
 	}
+	java = strings.Clone(java) // it may point into a batch of rows
 	p, err := translatePattern(java)
 	if err != nil {
 		return nil, err
@@ -177,7 +179,7 @@ func translatePattern(java string) (*pattern, error) {
 	if after, ok := strings.CutPrefix(rest, "(?i)"); ok {
 		rest, p.ascii = after, true
 		out.WriteString("(?i)")
-		if !isASCII(java) {
+		if !sqltext.IsASCII(java) {
 			return unsupported("letters to fold outside ASCII")
 		}
 	} else if after, ok := strings.CutPrefix(rest, "(?s)"); ok {
@@ -343,8 +345,4 @@ func mayBeEmpty(re *syntax.Regexp) bool {
 
 func isLetterOrDigit(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z'
-}
-
-func isASCII(s string) bool {
-	return strings.IndexFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) < 0
 }

@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/internal/base/edits"
+	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -76,19 +77,19 @@ var stringFunctions = []Function{
 	{Name: "split_part", NullIn: true, Resolve: signature(toString, 0, aString, aString, anInteger), Eval: splitPart},
 	{Name: "substring_index", NullIn: true, Resolve: signature(toString, 0, aString, aString, anInteger),
 		Eval: pure(func(a []Value) Value {
-			return StringOf(substringIndex(a[0].S, a[1].S, a[2].I))
+			return StringOf(sqltext.SubstringIndex(a[0].S, a[1].S, a[2].I))
 		})},
 	{Name: "overlay", NullIn: true, Resolve: resolveOverlay, Eval: pure(overlay)},
 
-	{Name: "trim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(trimBoth)},
-	{Name: "ltrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(trimLeft)},
-	{Name: "rtrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(trimRight)},
+	{Name: "trim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.Trim)},
+	{Name: "ltrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.TrimLeft)},
+	{Name: "rtrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.TrimRight)},
 	{Name: "btrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if len(a) == 2 { // unlike the other trim functions, btrim takes the string first
 				a = []Value{a[1], a[0]}
 			}
-			return trimSetFirst(trimBoth)(env, a, t)
+			return trimSetFirst(sqltext.Trim)(env, a, t)
 		}},
 	{Name: "lpad", NullIn: true, Resolve: resolvePad, Eval: pad(func(s, padding string) string { return padding + s })},
 	{Name: "rpad", NullIn: true, Resolve: resolvePad, Eval: pad(func(s, padding string) string { return s + padding })},
@@ -130,13 +131,7 @@ var stringFunctions = []Function{
 	{Name: "replace", NullIn: true, Resolve: signature(toString, 1, aString, aString, aString), Eval: replace},
 	{Name: "translate", NullIn: true, Resolve: signature(toString, 0, aString, aString, aString), Eval: translate},
 	{Name: "reverse", NullIn: true, Resolve: signature(toString, 0, aString), Eval: pure(func(a []Value) Value {
-		s, out := a[0].S, make([]byte, len(a[0].S))
-		for i := 0; i < len(s); {
-			n := advance(a[0], i, 1)
-			copy(out[len(s)-n:], s[i:n])
-			i = n
-		}
-		return StringOf(string(out))
+		return StringOf(string(sqltext.AppendReversed(nil, a[0].S)))
 	})},
 	{Name: "quote", NullIn: true, Resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
@@ -144,7 +139,7 @@ var stringFunctions = []Function{
 		})},
 
 	{Name: "instr", NullIn: true, Resolve: signature(toInteger, 0, aString, aString), Eval: pure(func(a []Value) Value {
-		return integer(indexOf(a[0], a[1].S, 0))
+		return integer(sqltext.Chars.Position(a[0].S, a[1].S, 0))
 	})},
 	{Name: "locate", Resolve: signature(toInteger, 1, aString, aString, anInteger), Eval: pure(locate)},
 	{Name: "startswith", NullIn: true, Resolve: twoTexts, Eval: pure(func(a []Value) Value {
@@ -367,54 +362,21 @@ func resolvePad(args []Expr) ([]schema.Type, schema.Type, error) {
 	return signature(asFirst, 1, aString, anInteger, aString)(args)
 }
 
-// charWidth returns the number of bytes that Spark assumes for a character, based on its first byte. Spark uses the
-// same rule for invalid UTF-8.
-func charWidth(lead byte) int {
-	switch {
-	case lead < 0xC2 || lead > 0xF4:
-		return 1
-	case lead < 0xE0:
-		return 2
-	case lead < 0xF0:
-		return 3
-	}
-	return 4
-}
-
-// advance returns the offset that is n units after byte i of v. A unit is a character of a string or a byte of a binary
-// value.
-func advance(v Value, i int, n int64) int {
+// unitOf returns what the functions of a string or a binary value count.
+func unitOf(v Value) sqltext.Unit {
 	if v.Type.Kind == schema.Binary {
-		return i + int(min(max(n, 0), int64(len(v.S)-i)))
+		return sqltext.Bytes
 	}
-	for ; n > 0 && i < len(v.S); n-- {
-		i += charWidth(v.S[i])
-	}
-	return min(i, len(v.S))
+	return sqltext.Chars
 }
 
-func countUnits(v Value) int {
-	n := 0
-	for i := 0; i < len(v.S); n++ {
-		i = advance(v, i, 1)
-	}
-	return n
-}
+func countUnits(v Value) int { return unitOf(v).Count(v.S) }
 
-// substring returns length units of v, starting at position pos. Positions count from 1, or from the end if pos is
-// negative. Positions before the start of v count toward the length.
 func substring(v Value, pos, length int64) Value {
 	if pos == math.MinInt32 && v.Type.Kind == schema.Binary {
 		return v // the remaining length overflows in Spark, which then returns the whole value
 	}
-	start := max(pos-1, 0)
-	if pos < 0 {
-		start = int64(countUnits(v)) + pos
-	}
-	end := start + length
-	from := advance(v, 0, start)
-	to := max(from, advance(v, from, end-max(start, 0)))
-	return Value{Type: v.Type, S: v.S[from:to]}
+	return Value{Type: v.Type, S: unitOf(v).Substring(v.S, pos, length)}
 }
 
 func splitPart(_ *Env, a []Value, _ schema.Type) (Value, error) {
@@ -425,45 +387,7 @@ func splitPart(_ *Env, a []Value, _ schema.Type) (Value, error) {
 	if n == 0 {
 		return Value{}, &EvalError{Class: "INVALID_INDEX_OF_ZERO", Message: "split_part counts from 1"}
 	}
-	parts := []string{a[0].S}
-	if a[1].S != "" {
-		parts = strings.Split(a[0].S, a[1].S)
-	}
-	if n < 0 {
-		n += int64(len(parts)) + 1
-	}
-	if n < 1 || n > int64(len(parts)) {
-		return StringOf(""), nil
-	}
-	return StringOf(parts[n-1]), nil
-}
-
-// substringIndex returns the text before the n-th delimiter. If n is negative, it returns the text after the n-th
-// delimiter from the end. Like Spark, it counts overlapping delimiters.
-func substringIndex(s, delim string, n int64) string {
-	if delim == "" || n == 0 {
-		return ""
-	}
-	// The result grows from its end of s, until a delimiter is next to it for the n-th time.
-	missing := max(n, -n)
-	for size := range len(s) {
-		var result string
-		var delimited bool
-		if n > 0 {
-			result = s[:size]
-			delimited = strings.HasPrefix(s[size:], delim)
-		} else {
-			result = s[len(s)-size:]
-			delimited = strings.HasSuffix(s[:len(s)-size], delim)
-		}
-		if delimited {
-			missing--
-		}
-		if missing == 0 {
-			return result
-		}
-	}
-	return s
+	return StringOf(sqltext.SplitPart(a[0].S, a[1].S, n)), nil
 }
 
 func overlay(a []Value) Value {
@@ -483,43 +407,17 @@ func overlay(a []Value) Value {
 
 // trimSetFirst returns the Eval of the trim functions. The arguments are the string alone, or the characters to trim
 // followed by the string.
-func trimSetFirst(trim func(v Value, set string) Value) evalFunc {
+func trimSetFirst(trim func(s, set string) string) evalFunc {
 	return func(_ *Env, a []Value, _ schema.Type) (Value, error) {
 		switch {
 		case len(a) == 1:
-			return trim(a[0], " "), nil
+			return StringOf(trim(a[0].S, " ")), nil
 		case !utf8.ValidString(a[0].S) || !utf8.ValidString(a[1].S):
 			return Value{}, errInvalidUTF8
 		}
-		return trim(a[1], a[0].S), nil
+		return StringOf(trim(a[1].S, a[0].S)), nil
 	}
 }
-
-func trimLeft(v Value, set string) Value {
-	i := 0
-	for i < len(v.S) {
-		n := advance(v, i, 1)
-		if !strings.Contains(set, v.S[i:n]) {
-			break
-		}
-		i = n
-	}
-	return Value{Type: v.Type, S: v.S[i:]}
-}
-
-func trimRight(v Value, set string) Value {
-	end := 0 // offset after the last unit to keep
-	for i := 0; i < len(v.S); {
-		n := advance(v, i, 1)
-		if !strings.Contains(set, v.S[i:n]) {
-			end = n
-		}
-		i = n
-	}
-	return Value{Type: v.Type, S: v.S[:end]}
-}
-
-func trimBoth(v Value, set string) Value { return trimRight(trimLeft(v, set), set) }
 
 // pad returns the Eval of lpad or rpad.
 func pad(join func(s, padding string) string) evalFunc {
@@ -537,7 +435,7 @@ func pad(join func(s, padding string) string) evalFunc {
 		}
 		whole := int64(countUnits(filler))
 		padding, err := repeated(t, filler.S, missing/whole)
-		padding.S += filler.S[:advance(filler, 0, missing%whole)]
+		padding.S += substring(filler, 1, missing%whole).S
 		return Value{Type: t, S: join(a[0].S, padding.S)}, err
 	}
 }
@@ -593,22 +491,6 @@ func translate(_ *Env, a []Value, _ schema.Type) (Value, error) {
 	}, a[0].S)), nil
 }
 
-// indexOf returns the position of the first character of sub in v, counted from 1. The search starts at character
-// start, counted from 0. It returns 0 if sub does not occur, and always 1 if sub is empty.
-func indexOf(v Value, sub string, start int64) int {
-	if sub == "" {
-		return 1
-	}
-	n := 0
-	for i := 0; i < len(v.S); n++ {
-		if int64(n) >= start && strings.HasPrefix(v.S[i:], sub) {
-			return n + 1
-		}
-		i = advance(v, i, 1)
-	}
-	return 0
-}
-
 // locate finds a substring. If start is NULL, the result is 0, not NULL.
 func locate(a []Value) Value {
 	start := int64(1)
@@ -624,7 +506,7 @@ func locate(a []Value) Value {
 	case start < 1:
 		return integer(0)
 	}
-	return integer(indexOf(a[1], a[0].S, start-1))
+	return integer(sqltext.Chars.Position(a[1].S, a[0].S, start-1))
 }
 
 // conv converts a number between bases from 2 to 36, as a 64-bit integer. If the target base is negative, the result is
@@ -747,7 +629,7 @@ func levenshtein(_ *Env, a []Value, _ schema.Type) (Value, error) {
 func split(v Value) []string {
 	var units []string
 	for i := 0; i < len(v.S); {
-		n := advance(v, i, 1)
+		n := unitOf(v).Advance(v.S, i, 1)
 		units = append(units, v.S[i:n])
 		i = n
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -138,8 +139,8 @@ func intervalValue(parts []intervalPart) (Value, error) {
 			return Value{}, err
 		}
 		var okMonths, okMicros bool
-		months, okMonths = mulAdd(m, 1, months)
-		micros, okMicros = mulAdd(u, 1, micros)
+		months, okMonths = civil.MulAdd(m, 1, months)
+		micros, okMicros = civil.MulAdd(u, 1, micros)
 		if !okMonths || !okMicros || months != int64(int32(months)) {
 			return Value{}, &intervalError{
 				"INVALID_INTERVAL_FORMAT.ARITHMETIC_EXCEPTION", "the interval is out of range",
@@ -220,9 +221,9 @@ func (p intervalPart) amount() (months, micros int64, err error) {
 		}
 		var ok bool
 		if word.months != 0 {
-			months, ok = mulAdd(sign*int64(n), word.months, months)
+			months, ok = civil.MulAdd(sign*int64(n), word.months, months)
 		} else {
-			micros, ok = mulAdd(sign*int64(n), word.micros, micros)
+			micros, ok = civil.MulAdd(sign*int64(n), word.micros, micros)
 		}
 		if !ok {
 			return 0, 0, invalid
@@ -232,7 +233,7 @@ func (p intervalPart) amount() (months, micros int64, err error) {
 			if err != nil {
 				return 0, 0, invalid
 			}
-			if micros, ok = mulAdd(sign, int64(f), micros); !ok {
+			if micros, ok = civil.MulAdd(sign, int64(f), micros); !ok {
 				return 0, 0, invalid
 			}
 		}

@@ -3,13 +3,12 @@ package predicate
 import (
 	"errors"
 	"math/big"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -167,7 +166,7 @@ func TestTextReadsBack(t *testing.T) {
 		back, err := CastValue(text, typ, env)
 		if err != nil || !sameValue(back, v) {
 			if typ.Kind == schema.Timestamp && err == nil &&
-				localMicros(back.I, env.zone()) == localMicros(v.I, env.zone()) {
+				civil.Local(back.I, env.zone()) == civil.Local(v.I, env.zone()) {
 				t.Skip("a wall clock reading that occurs twice")
 			}
 			t.Fatalf("%s is %q, which is %s, %v", v.SQL(), text.S, back.SQL(), err)
@@ -195,14 +194,14 @@ func TestWallClockReadings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zone := rapid.SampledFrom(testZones).Draw(t, "zone")
 		micros := rapid.Int64Range(-3e15, 5e15).Draw(t, "micros")
-		local := localMicros(micros, zone)
-		back := instantMicros(local, zone)
-		if back > micros || localMicros(back, zone) != local {
+		local := civil.Local(micros, zone)
+		back := civil.Instant(local, zone)
+		if back > micros || civil.Local(back, zone) != local {
 			t.Fatalf("%d reads %d in %v, which leads to %d", micros, local, zone, back)
 		}
 		// A skipped wall clock time converts to an instant after the gap, never before it. So wall clock times keep
 		// their order, except for repeated ones.
-		if next := instantMicros(local+microsPerDay, zone); next <= back {
+		if next := civil.Instant(local+microsPerDay, zone); next <= back {
 			t.Fatalf("a day after %d is %d in %v, %d before", local, next, zone, back)
 		}
 	})
@@ -215,39 +214,12 @@ func TestMulAdd(t *testing.T) {
 		a, b, c := any.Draw(t, "a"), any.Draw(t, "b"), any.Draw(t, "c")
 		want := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))
 		want.Add(want, big.NewInt(c))
-		got, ok := mulAdd(a, b, c)
+		got, ok := civil.MulAdd(a, b, c)
 		if ok && (!want.IsInt64() || got != want.Int64()) {
 			t.Fatalf("%d*%d+%d is %s, not %d", a, b, c, want, got)
 		}
 		if !ok && want.IsInt64() && new(big.Int).Sub(want, big.NewInt(c)).IsInt64() {
 			t.Fatalf("%d*%d+%d is %s and fits", a, b, c, want)
-		}
-	})
-}
-
-func TestLikeAgainstRegexp(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		pattern := rapid.StringOfN(rapid.RuneFrom([]rune(`ab%_é\`)), 0, 6, -1).Draw(t, "pattern")
-		text := rapid.StringOfN(rapid.RuneFrom([]rune("abé%_\n")), 0, 8, -1).Draw(t, "text")
-		tokens, err := parseLike(pattern, '\\')
-		if err != nil {
-			t.Skip(err)
-		}
-		var re strings.Builder
-		re.WriteString(`(?s)\A`)
-		for _, token := range tokens {
-			switch token.kind {
-			case '%':
-				re.WriteString(".*")
-			case '_':
-				re.WriteString(".")
-			default:
-				re.WriteString(regexp.QuoteMeta(string(token.char)))
-			}
-		}
-		re.WriteString(`\z`)
-		if got, want := matchLike(text, tokens), regexp.MustCompile(re.String()).MatchString(text); got != want {
-			t.Fatalf("%q LIKE %q: %t, want %t", text, pattern, got, want)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -93,7 +94,7 @@ func markUnit(c *Call) {
 		return
 	}
 	// Other dialects also have trunc(number, digits).
-	l.isUnit = c.Name != "trunc" || truncationUnits[strings.ToUpper(l.Value.S)] != noUnit
+	l.isUnit = c.Name != "trunc" || civil.UnitNamed(l.Value.S) != civil.NoUnit
 }
 
 // quotedColumn returns the column that e may stand for, because it has its name in double quotes, or nil.

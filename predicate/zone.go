@@ -109,7 +109,7 @@ func certain(lo, hi Value, err error) (Value, error) {
 // spread returns the values that are by microseconds less and greater than v. They saturate.
 func spread(v Value, by int64) (lo, hi Value) {
 	lo, hi = v, v
-	lo.I, hi.I = saturatingAdd(v.I, -by), saturatingAdd(v.I, by)
+	lo.I, hi.I = civil.SaturatingAdd(v.I, -by), civil.SaturatingAdd(v.I, by)
 	return lo, hi
 }
 
@@ -131,25 +131,22 @@ func (env *Env) inZone(zone *time.Location) *Env {
 	return &other
 }
 
-// These are the time zones with the smallest and the largest possible UTC offset.
-var farWest, farEast = time.FixedZone("", -civil.Reach), time.FixedZone("", civil.Reach)
-
 // instants returns the first and the last instant at which the wall clock in zone may have shown local.
 func instants(local int64, zone *time.Location) (lo, hi int64) {
 	if knows(zone, local) {
-		lo = instantMicros(local, zone)
+		lo = civil.Instant(local, zone)
 		return lo, lo
 	}
-	return saturatingAdd(local, -reachMicros), saturatingAdd(local, reachMicros)
+	return civil.SaturatingAdd(local, -reachMicros), civil.SaturatingAdd(local, reachMicros)
 }
 
 // locals returns the earliest and the latest time that the wall clock in zone may have shown at an instant.
 func locals(micros int64, zone *time.Location) (lo, hi int64) {
 	if knows(zone, micros) {
-		lo = localMicros(micros, zone)
+		lo = civil.Local(micros, zone)
 		return lo, lo
 	}
-	return saturatingAdd(micros, -reachMicros), saturatingAdd(micros, reachMicros)
+	return civil.SaturatingAdd(micros, -reachMicros), civil.SaturatingAdd(micros, reachMicros)
 }
 
 // An offsetEffect is how the result of a [Function.Zoned] function changes when the UTC offset of the session time zone
@@ -242,10 +239,10 @@ func (f *Function) between(env *Env, args []Value, result schema.Type) (lo, hi V
 
 // anyOffset evaluates a function for all possible time zones.
 func (f *Function) anyOffset(env *Env, args []Value, result schema.Type) (lo, hi Value, err error) {
-	if lo, err = f.Eval(env.inZone(farWest), args, result); err != nil {
+	if lo, err = f.Eval(env.inZone(civil.FarWest), args, result); err != nil {
 		return lo, hi, err
 	}
-	if hi, err = f.Eval(env.inZone(farEast), args, result); err != nil {
+	if hi, err = f.Eval(env.inZone(civil.FarEast), args, result); err != nil {
 		return lo, hi, err
 	}
 	if lo.Null || hi.Null {

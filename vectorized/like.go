@@ -1,9 +1,9 @@
 package vectorized
 
 import (
-	"strings"
 	"unicode/utf8"
 
+	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -29,38 +29,12 @@ func prefixPattern(prefix string) *likePattern {
 
 // parseLike parses a LIKE pattern. It returns nil if Spark rejects the pattern, or if it is not valid UTF-8.
 func parseLike(pattern string, escape rune) *likePattern {
-	var prefix strings.Builder
-	// wild: after the first wildcard; tail: after a _, or after a character that follows a wildcard.
-	wild, tail := false, false
-	for i := 0; i < len(pattern); {
-		r, size := utf8.DecodeRuneInString(pattern[i:])
-		i += size
-		literal := true
-		switch {
-		case r == utf8.RuneError && size == 1:
-			return nil
-		case r == escape:
-			r, size = utf8.DecodeRuneInString(pattern[i:])
-			if size == 0 || r != '%' && r != '_' && r != escape {
-				return nil
-			}
-			i += size
-		case r == '%':
-			wild, literal = true, false
-		case r == '_':
-			wild = true
-			tail = true
-			literal = false
-		}
-		switch {
-		case literal && wild:
-			tail = true
-		case literal:
-			prefix.WriteRune(r)
-		}
+	like, err := sqltext.ParseLike(pattern, escape)
+	if err != nil || !utf8.ValidString(pattern) {
+		return nil
 	}
-	p := prefixPattern(prefix.String())
-	p.open, p.whole = wild && !tail, !wild
+	p := prefixPattern(like.Prefix())
+	p.open, p.whole = like.IsPrefix(), like.IsLiteral()
 	return p
 }
 

@@ -1,15 +1,9 @@
-// Package civil counts and formats the days of the proleptic Gregorian calendar.
+// Package civil computes with the days and times of the proleptic Gregorian calendar, and formats them, as Spark does.
 package civil
-
-import "time"
 
 // FloorDiv is a/b rounded down, for positive b.
 func FloorDiv(a, b int64) int64 {
-	q := a / b
-	if a%b < 0 {
-		q--
-	}
-	return q
+	return a/b + a%b>>63
 }
 
 const (
@@ -18,10 +12,23 @@ const (
 )
 
 // Date is the proleptic Gregorian date of a day since 1970-01-01, for every int64 that a date or timestamp holds.
+//
+// Years begin in March here, as in [Days]. Then a century has a quarter of the days of an era, a year has a quarter of
+// those of four years, and five months have 153 days. Each leap day is the last day of its period, so it is enough to
+// round these quotients down.
 func Date(days int64) (year int64, month, day int) {
-	eras := days / eraDays // the package time has a smaller range
-	y, m, day := time.Unix(days%eraDays*secondsPerDay, 0).UTC().Date()
-	return 400*eras + int64(y), int(m), day
+	const eras = 1 << 40 // they make every day positive, and unsigned division is cheaper
+	quarters := 4*uint64(days+epochDays+eras*eraDays) + 3
+	centuries := quarters / eraDays
+	quarters = quarters%eraDays | 3
+	year = int64(100*centuries+quarters/1461) - 400*eras
+	inYear := quarters % 1461 / 4
+	months := (5*inYear + 2) / 153 // since March
+	day = int(inYear-(153*months+2)/5) + 1
+	if months >= 10 {
+		return year + 1, int(months) - 9, day
+	}
+	return year, int(months) + 3, day
 }
 
 // sinceMarch has the days from the first of March to the next first of each month. No leap day lies between them.
