@@ -115,11 +115,10 @@ func evalCompare(e *Compare, env *Env, row Row) (Value, error) {
 		return NullOf(booleanType), nil
 	}
 	b, slackB, errB := evalNear(e.R, env, row)
-	var doubt *UnsupportedError
-	if e.Op != NullSafe && errB == nil && b.Null && errors.As(errA, &doubt) {
+	if e.Op != NullSafe && errB == nil && b.Null && isUnsupported(errA) {
 		return NullOf(booleanType), nil
 	}
-	if errors.As(errA, &doubt) || errors.As(errB, &doubt) {
+	if isUnsupported(errA) || isUnsupported(errB) {
 		return compareBetween(e, env, row)
 	}
 	if err := cmp.Or(errA, errB); err != nil {
@@ -142,6 +141,11 @@ func evalCompare(e *Compare, env *Env, row Row) (Value, error) {
 		return Value{}, errInexact
 	}
 	return BoolOf(e.Op.holds(a.Compare(b))), nil
+}
+
+func isUnsupported(err error) bool {
+	_, ok := errors.AsType[*UnsupportedError](err)
+	return ok
 }
 
 var errInexact = &UnsupportedError{Reason: "engines differ in the last digits of exp, log and their like"}
@@ -265,9 +269,8 @@ func evalArgs(e *Call, env *Env, row Row) (args []Value, null bool, err error) {
 	var doubt error
 	for i, a := range e.Args {
 		v, err := Eval(a, env, row)
-		var unsupported *UnsupportedError
 		switch {
-		case errors.As(err, &unsupported):
+		case isUnsupported(err):
 			doubt = err
 		case err != nil:
 			return nil, false, err

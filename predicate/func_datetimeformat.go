@@ -106,6 +106,14 @@ func checkParsing(items civil.Format) error {
 	return nil
 }
 
+var formatsForParsing = cache[civil.Format]{parse: func(pattern string) (civil.Format, error) {
+	items, err := splitFormat(pattern)
+	if err != nil {
+		return nil, err
+	}
+	return items, checkParsing(items)
+}}
+
 func cannotParse(s string) error {
 	return &EvalError{Class: "CANNOT_PARSE_TIMESTAMP", Message: strconv.Quote(s) + " is not of the format"}
 }
@@ -120,10 +128,7 @@ func parseDatetime(env *Env, a []Value, t schema.Type) (Value, error) {
 	case schema.Timestamp, schema.TimestampNTZ:
 		return Value{Type: t, I: a[0].I}, nil
 	}
-	items, err := splitFormat(a[1].S)
-	if err == nil {
-		err = checkParsing(items)
-	}
+	items, err := formatsForParsing.get(a[1].S)
 	if err != nil {
 		return Value{}, err
 	}
@@ -140,7 +145,8 @@ func parseDatetime(env *Env, a []Value, t schema.Type) (Value, error) {
 // parseByFormat parses a text by the strict rules of java.time. Missing fields default to 1970-01-01T00:00:00. The
 // returned zone is the one in the text, if any, otherwise the given one.
 func parseByFormat(s string, items civil.Format, zone *time.Location) (local int64, _ *time.Location, err error) {
-	fields := map[byte]int64{'y': 1970, 'M': 1, 'd': 1}
+	const noHour = -1
+	fields := ['z']int64{'y': 1970, 'M': 1, 'd': 1, 'h': noHour} // by letter
 	rest := s
 	fail := func() (int64, *time.Location, error) { return 0, nil, cannotParse(s) }
 	for i, it := range items {
@@ -214,7 +220,7 @@ func parseByFormat(s string, items civil.Format, zone *time.Location) (local int
 		}
 	}
 	hour := fields['H']
-	if h, ok := fields['h']; ok {
+	if h := fields['h']; h != noHour {
 		if h < 1 || h > 12 {
 			return fail()
 		}
@@ -234,7 +240,10 @@ func parseByFormat(s string, items civil.Format, zone *time.Location) (local int
 // digitCount returns how many digits at the start of s belong to the number that it describes. It returns 0 if there
 // are too few or too many digits.
 func digitCount(s string, it civil.FormatItem, next civil.Format) int {
-	run := len(s) - len(strings.TrimLeft(s, "0123456789"))
+	run := 0
+	for run < len(s) && '0' <= s[run] && s[run] <= '9' {
+		run++
+	}
 	switch {
 	case it.Letter == 'S':
 		if run > it.Count {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/base/javamath"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -45,27 +46,29 @@ var mathFunctions = []Function{
 
 	{Name: "sqrt", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Sqrt)},
 	{Name: "cbrt", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Cbrt), Inexact: true},
-	{Name: "exp", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(exp), Inexact: true},
+	{Name: "exp", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(javamath.Exp),
+		Inexact: true},
 	{Name: "expm1", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Expm1), Inexact: true},
-	{Name: "ln", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: logarithm(log, 0), Inexact: true},
+	{Name: "ln", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log, 0),
+		Inexact: true},
 	{Name: "log10", NullIn: true, Resolve: signature(toDouble, 0, aDouble),
-		Eval: logarithm(func(x float64) float64 { return log(x) / math.Ln10 }, 0), Inexact: true},
+		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln10 }, 0), Inexact: true},
 	{Name: "log2", NullIn: true, Resolve: signature(toDouble, 0, aDouble),
-		Eval: logarithm(func(x float64) float64 { return log(x) / math.Ln2 }, 0), Inexact: true},
+		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln2 }, 0), Inexact: true},
 	{Name: "log1p", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: logarithm(math.Log1p, -1),
 		Inexact: true},
 	{Name: "log", NullIn: true, Resolve: signature(toDouble, 1, aDouble, aDouble),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if len(a) == 1 {
-				return logarithm(log, 0)(env, a, t)
+				return logarithm(javamath.Log, 0)(env, a, t)
 			}
 			if a[0].F <= 0 || a[1].F <= 0 {
 				return NullOf(t), nil
 			}
-			return FloatOf(schema.Double, log(a[1].F)/log(a[0].F)), nil
+			return FloatOf(schema.Double, javamath.Log(a[1].F)/javamath.Log(a[0].F)), nil
 		}, Inexact: true},
 	{Name: "pow", NullIn: true, Resolve: signature(toDouble, 0, aDouble, aDouble), Eval: pure(func(a []Value) Value {
-		return FloatOf(schema.Double, pow(a[0].F, a[1].F))
+		return FloatOf(schema.Double, javamath.Pow(a[0].F, a[1].F))
 	}), Inexact: true},
 	{Name: "pi", Resolve: signature(toDouble, 0),
 		Eval: pure(func([]Value) Value { return FloatOf(schema.Double, math.Pi) })},
@@ -76,7 +79,11 @@ var mathFunctions = []Function{
 		if n < 0 || n > 20 {
 			return NullOf(schema.Type{Kind: schema.Long})
 		}
-		return IntOf(schema.Long, new(big.Int).MulRange(1, n).Int64())
+		product := int64(1)
+		for ; n > 1; n-- {
+			product *= n
+		}
+		return IntOf(schema.Long, product)
 	})},
 	{Name: "width_bucket", NullIn: true, Resolve: signature(toLong, 0, aDouble, aDouble, aDouble, aLong),
 		Eval: pure(widthBucket), Monotonic: func(args []Expr) Direction {
@@ -206,40 +213,6 @@ func negative(_ *Env, a []Value, t schema.Type) (Value, error) {
 		return Value{}, &UnsupportedError{Reason: "the negation of a decimal of more than 34 digits"}
 	}
 	return Value{Type: t, I: -v.I, F: -v.F, D: v.D.Negate()}, nil
-}
-
-// exp and log correct errors of the math package on some machines: there math.Exp overflows too early, and math.Log
-// returns wrong results for subnormal numbers.
-
-func exp(x float64) float64 {
-	if math.Abs(x) > 700 {
-		half := math.Exp(x / 2)
-		return half * half
-	}
-	return math.Exp(x)
-}
-
-func log(x float64) float64 {
-	if x > 0 && x < 0x1p-1022 {
-		return math.Log(x*0x1p54) - 54*math.Ln2
-	}
-	return math.Log(x)
-}
-
-// pow is Java's Math.pow, which returns NaN in some cases where others return 1. The error stays within the limit for
-// Inexact functions. math.Pow alone exceeds it, because it multiplies errors if the exponent is large.
-func pow(x, y float64) float64 {
-	switch whole := y == math.Trunc(y); {
-	case math.IsNaN(y), math.IsInf(y, 0) && math.Abs(x) == 1:
-		return math.NaN()
-	case math.Abs(y) <= 1024, x == 0, math.IsInf(x, 0), math.IsInf(y, 0), x < 0 && !whole:
-		return math.Pow(x, y)
-	}
-	power := exp(y * log(math.Abs(x)))
-	if x < 0 && math.Mod(y, 2) != 0 {
-		return -power
-	}
-	return power
 }
 
 // A rounding decides whether to round away from zero after a division with a remainder. half is the result of comparing

@@ -6,7 +6,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
-	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -91,8 +90,8 @@ func regexpReplace(p *pattern, a []Value) (Value, error) {
 	if p.mayBeEmpty {
 		return Value{}, errEmptyMatch
 	}
-	found := p.re.FindAllStringIndex(s, -1)
-	if int64(len(s))+int64(len(found))*int64(len(with)) > maxText {
+	tooLong := func(matches int) bool { return int64(len(s))+int64(matches)*int64(len(with)) > maxText }
+	if tooLong(len(s)) && tooLong(len(p.re.FindAllStringIndex(s, -1))) {
 		return Value{}, errTooLong
 	}
 	return StringOf(p.re.ReplaceAllLiteralString(s, with)), nil
@@ -120,7 +119,7 @@ const (
 // the matched text, and not only on whether there is a match.
 func withPattern(extent bool, f func(p *pattern, a []Value) (Value, error)) evalFunc {
 	return func(_ *Env, a []Value, _ schema.Type) (Value, error) {
-		p, err := compilePattern(a[1].S)
+		p, err := patterns.get(a[1].S)
 		if err != nil {
 			return Value{}, err
 		}
@@ -128,7 +127,7 @@ func withPattern(extent bool, f func(p *pattern, a []Value) (Value, error)) eval
 		switch {
 		case !utf8.ValidString(s):
 			return Value{}, errInvalidUTF8
-		case p.lines && strings.ContainsAny(s, "\n\r\u0085\u2028\u2029"):
+		case p.lines && hasLineEnd(s):
 			return Value{}, &UnsupportedError{Reason: "a regular expression on several lines"}
 		case p.ascii && !sqltext.IsASCII(s):
 			return Value{}, &UnsupportedError{Reason: "a regular expression about words or case outside ASCII"}
@@ -139,29 +138,13 @@ func withPattern(extent bool, f func(p *pattern, a []Value) (Value, error)) eval
 	}
 }
 
-// patterns caches compiled patterns. Most patterns are constant, so they are used again for every row.
-var patterns = struct {
-	sync.Mutex
-	m map[string]*pattern
-}{m: map[string]*pattern{}}
-
-func compilePattern(java string) (*pattern, error) {
-	patterns.Lock()
-	defer patterns.Unlock()
-	if p, ok := patterns.m[java]; ok {
-		return p, nil
-	}
-	java = strings.Clone(java) // it may point into a batch of rows
-	p, err := translatePattern(java)
-	if err != nil {
-		return nil, err
-	}
-	if len(patterns.m) >= 256 {
-		clear(patterns.m)
-	}
-	patterns.m[java] = p
-	return p, nil
+// hasLineEnd reports whether s has one of Java's line terminators.
+func hasLineEnd(s string) bool {
+	return strings.Contains(s, "\n") || strings.Contains(s, "\r") ||
+		!sqltext.IsASCII(s) && strings.ContainsAny(s, "\u0085\u2028\u2029")
 }
+
+var patterns = cache[*pattern]{parse: translatePattern}
 
 // translatePattern converts a Java pattern to RE2 syntax. It supports the syntax that both have in common. For all
 // other patterns, including invalid ones, it returns an [*UnsupportedError].

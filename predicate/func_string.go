@@ -218,7 +218,7 @@ var stringFunctions = []Function{
 	{Name: "url_encode", NullIn: true, Resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
 			// Java keeps * and escapes ~. Go does the opposite.
-			return strings.NewReplacer("%2A", "*", "~", "%7E").Replace(url.QueryEscape(s)), nil
+			return strings.ReplaceAll(strings.ReplaceAll(url.QueryEscape(s), "%2A", "*"), "~", "%7E"), nil
 		})},
 	{Name: "url_decode", NullIn: true, Resolve: signature(toString, 0, aString), Eval: validText(urlDecode)},
 	{Name: "try_url_decode", NullIn: true, Resolve: signature(toString, 0, aString),
@@ -614,26 +614,27 @@ func sha2(a []Value) Value {
 // levenshtein returns the edit distance in characters. If a threshold is given and the distance exceeds it, the result
 // is -1.
 func levenshtein(_ *Env, a []Value, _ schema.Type) (Value, error) {
-	x, y := split(a[0]), split(a[1])
-	if int64(len(x))*int64(len(y)) > 16*maxText {
+	if int64(countUnits(a[0]))*int64(countUnits(a[1])) > 16*maxText {
 		return Value{}, &UnsupportedError{Reason: "levenshtein of very long strings"}
 	}
-	d := edits.Distance(x, y)
+	var x, y [64]uint32 // enough for most strings
+	d := edits.Distance(appendChars(x[:0], a[0].S), appendChars(y[:0], a[1].S))
 	if len(a) > 2 && int64(d) > a[2].I {
 		d = -1
 	}
 	return integer(d), nil
 }
 
-// split returns the units of v: characters of a string, bytes of a binary value.
-func split(v Value) []string {
-	var units []string
-	for i := 0; i < len(v.S); {
-		n := unitOf(v).Advance(v.S, i, 1)
-		units = append(units, v.S[i:n])
-		i = n
+// appendChars appends a number for each character of s. Different characters get different numbers.
+func appendChars(dst []uint32, s string) []uint32 {
+	for i := 0; i < len(s); {
+		var char uint32
+		for end := sqltext.Chars.Advance(s, i, 1); i < end; i++ {
+			char = char<<8 | uint32(s[i])
+		}
+		dst = append(dst, char)
 	}
-	return units
+	return dst
 }
 
 // soundexDigits has the digit of each consonant in American Soundex, and 0 for all other bytes.

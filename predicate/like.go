@@ -9,8 +9,8 @@ import (
 
 // parseLike parses a pattern that is valid UTF-8. An error is an [*EvalError].
 func parseLike(pattern string, escape rune) (*sqltext.Like, error) {
-	like, err := sqltext.ParseLike(pattern, escape)
-	wrong, failed := errors.AsType[*sqltext.EscapeError](err)
+	like := new(sqltext.Like)
+	wrong, failed := errors.AsType[*sqltext.EscapeError](like.Parse(pattern, escape))
 	switch {
 	case !failed:
 		return like, nil

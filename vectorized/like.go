@@ -29,8 +29,8 @@ func prefixPattern(prefix string) *likePattern {
 
 // parseLike parses a LIKE pattern. It returns nil if Spark rejects the pattern, or if it is not valid UTF-8.
 func parseLike(pattern string, escape rune) *likePattern {
-	like, err := sqltext.ParseLike(pattern, escape)
-	if err != nil || !utf8.ValidString(pattern) {
+	var like sqltext.Like
+	if !utf8.ValidString(pattern) || like.Parse(pattern, escape) != nil {
 		return nil
 	}
 	p := prefixPattern(like.Prefix())

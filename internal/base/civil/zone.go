@@ -1,6 +1,7 @@
 package civil
 
 import (
+	"math"
 	"strings"
 	"time"
 )
@@ -21,6 +22,17 @@ func Known(zone *time.Location, second int64) bool {
 		return false
 	}
 	return zone == time.UTC || second >= agreedSince(zone)+secondsPerDay || !Disputed(zone)
+}
+
+// KnownSince returns the first second for which [Known] is true, or the greatest int64 if there is none.
+func KnownSince(zone *time.Location) int64 {
+	switch {
+	case zone == nil || zone == UnknownZone:
+		return math.MaxInt64
+	case Disputed(zone):
+		return agreedSince(zone) + secondsPerDay
+	}
+	return math.MinInt64
 }
 
 // Fixed reports a known zone whose offset never changes.

@@ -4,9 +4,9 @@ package edits
 // Distance returns how many items must be inserted, deleted or replaced to get from a to b (Levenshtein distance). It
 // takes time proportional to the product of the lengths.
 func Distance[T comparable](a, b []T) int {
-	row := make([]int, len(b)+1) // distances between the current prefix of a and each prefix of b
-	for j := range row {
-		row[j] = j
+	row := make([]int, 0, 64) // distances between the current prefix of a and each prefix of b
+	for j := range len(b) + 1 {
+		row = append(row, j)
 	}
 	for i := range a {
 		diagonal := row[0]

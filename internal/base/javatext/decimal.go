@@ -1,6 +1,7 @@
 package javatext
 
 import (
+	"math/bits"
 	"slices"
 	"strconv"
 
@@ -13,9 +14,26 @@ func AppendDecimal(dst []byte, v decimal128.Num, scale int) []byte {
 	if low := int64(v.LowBits()); v.HighBits() == low>>63 {
 		dst = strconv.AppendInt(dst, low, 10)
 	} else {
-		dst = v.BigInt().Append(dst, 10)
+		dst = appendWide(dst, v)
 	}
 	return InsertPoint(dst, start, scale)
+}
+
+// appendWide appends a number beyond an int64, as its last 19 digits and those before them. Both parts fit a uint64.
+func appendWide(dst []byte, v decimal128.Num) []byte {
+	if v.Sign() < 0 {
+		dst, v = append(dst, '-'), v.Negate()
+	}
+	const lastDigits = 19
+	first, last := bits.Div64(uint64(v.HighBits()), v.LowBits(), 1e19)
+	if first == 0 {
+		return strconv.AppendUint(dst, last, 10)
+	}
+	var digits [lastDigits]byte
+	text := strconv.AppendUint(digits[:0], last, 10)
+	dst = strconv.AppendUint(dst, first, 10)
+	dst = append(dst, "0000000000000000000"[len(text):]...)
+	return append(dst, text...)
 }
 
 // InsertPoint turns the integer from dst[start] on into that integer × 10^-scale. A negative scale, which only Arrow

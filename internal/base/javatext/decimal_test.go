@@ -1,6 +1,7 @@
 package javatext
 
 import (
+	"math/big"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -21,6 +22,20 @@ func TestAppendDecimal(t *testing.T) {
 	} {
 		if got := string(AppendDecimal([]byte("x="), tt.v, tt.scale)); got != "x="+tt.want {
 			t.Errorf("got %s, want %s", got, tt.want)
+		}
+	}
+}
+
+func TestWideDecimalsEqualBigNumbers(t *testing.T) {
+	words := []uint64{0, 1, 5, 1e19 - 1, 1e19, 1<<63 - 1, 1 << 63, 1<<64 - 1}
+	for _, high := range words {
+		for _, low := range words {
+			v := decimal128.New(int64(high), low)
+			want := new(big.Int).Lsh(big.NewInt(int64(high)), 64)
+			want.Add(want, new(big.Int).SetUint64(low))
+			if got := string(AppendDecimal(nil, v, 0)); got != want.String() {
+				t.Errorf("got %s, want %s", got, want)
+			}
 		}
 	}
 }

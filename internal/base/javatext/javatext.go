@@ -17,18 +17,9 @@ func Float(f float64, size int) string {
 		return "Infinity"
 	case math.IsInf(f, -1):
 		return "-Infinity"
-	case f == 0:
-		if math.Signbit(f) {
-			return "-0.0"
-		}
-		return "0.0"
 	}
-	if a := math.Abs(f); a >= 1e-3 && a < 1e7 {
-		text := strconv.FormatFloat(f, 'f', -1, size)
-		if !strings.Contains(text, ".") {
-			text += ".0"
-		}
-		return text
+	if text, ok := AppendPlain(nil, f, size); ok {
+		return string(text)
 	}
 	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'E', -1, size), "E")
 	if !strings.Contains(mantissa, ".") {
@@ -45,4 +36,17 @@ func Float(f float64, size int) string {
 		sign = "-"
 	}
 	return mantissa + "E" + sign + strings.TrimLeft(exponent[1:], "0")
+}
+
+// AppendPlain appends the text of [Float] if it has only digits and a point, apart from a sign. Otherwise it returns
+// nil and false.
+func AppendPlain(dst []byte, f float64, size int) (_ []byte, ok bool) {
+	if a := math.Abs(f); a != 0 && !(a >= 1e-3 && a < 1e7) {
+		return nil, false
+	}
+	dst = strconv.AppendFloat(dst, f, 'f', -1, size)
+	if f == math.Trunc(f) {
+		dst = append(dst, ".0"...)
+	}
+	return dst, true
 }

@@ -1,7 +1,6 @@
 package sqltext
 
 import (
-	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -9,6 +8,7 @@ import (
 // A Like is a parsed pattern of LIKE.
 type Like struct {
 	parts []likePart // between the % signs; only the first and the last may be empty
+	texts []string   // the memory of the parts
 }
 
 // A likePart has the texts between the _ signs of a part of a pattern. It has at least one.
@@ -22,35 +22,47 @@ type EscapeError struct {
 
 func (e *EscapeError) Error() string { return "the pattern misuses its escape character" }
 
-// ParseLike parses a pattern, which must be valid UTF-8. Only _, % and the escape character itself can be escaped
-// (StringUtils.escapeLikeRegex). An error is an [*EscapeError].
-func ParseLike(pattern string, escape rune) (*Like, error) {
-	var parts []likePart
-	var part likePart
-	var text []byte
+// Parse replaces the pattern, and reuses the memory of the last one. The pattern must be valid UTF-8. Only _, % and the
+// escape character itself can be escaped (StringUtils.escapeLikeRegex). An error is an [*EscapeError].
+func (p *Like) Parse(pattern string, escape rune) error {
+	p.parts, p.texts = p.parts[:0], p.texts[:0]
+	var unescaped []byte // the current text up to start, if it has an escape
+	start, firstText := 0, 0
+	endText := func(end int) {
+		text := pattern[start:end]
+		if len(unescaped) > 0 {
+			text = string(append(unescaped, text...))
+		}
+		p.texts, unescaped = append(p.texts, text), unescaped[:0]
+		start = end + 1
+	}
 	escaped := false
-	for _, r := range pattern {
+	for i, r := range pattern {
 		switch {
 		case escaped && r != '_' && r != '%' && r != escape:
-			return nil, &EscapeError{Char: r}
-		case !escaped && r == escape:
-			escaped = true
-		case escaped || r != '_' && r != '%':
-			text = utf8.AppendRune(text, r)
+			return &EscapeError{Char: r}
+		case escaped:
 			escaped = false
+		case r == escape:
+			unescaped = append(unescaped, pattern[start:i]...)
+			start = i + utf8.RuneLen(r)
+			escaped = true
 		case r == '_':
-			part = append(part, string(text))
-			text = text[:0]
-		case len(parts) == 0 || len(part) > 0 || len(text) > 0: // otherwise, the % follows another one
-			parts = append(parts, append(part, string(text)))
-			part = nil
-			text = text[:0]
+			endText(i)
+		case r == '%':
+			endText(i)
+			if part := likePart(p.texts[firstText:]); len(p.parts) == 0 || !part.isEmpty() { // otherwise, %% is %
+				p.parts = append(p.parts, part)
+			}
+			firstText = len(p.texts)
 		}
 	}
 	if escaped {
-		return nil, &EscapeError{AtEnd: true}
+		return &EscapeError{AtEnd: true}
 	}
-	return &Like{append(parts, append(part, string(text)))}, nil
+	endText(len(pattern))
+	p.parts = append(p.parts, p.texts[firstText:])
+	return nil
 }
 
 // Prefix returns the text before the first wildcard.
@@ -61,7 +73,7 @@ func (p *Like) IsLiteral() bool { return len(p.parts) == 1 && len(p.parts[0]) ==
 
 // IsPrefix reports whether all strings that start with the prefix match.
 func (p *Like) IsPrefix() bool {
-	return len(p.parts) == 2 && len(p.parts[0]) == 1 && slices.Equal(p.parts[1], likePart{""})
+	return len(p.parts) == 2 && len(p.parts[0]) == 1 && p.parts[1].isEmpty()
 }
 
 // Match reports whether all of s matches. s must be valid UTF-8.
@@ -69,17 +81,24 @@ func (p *Like) IsPrefix() bool {
 // A part has a fixed number of characters, so its first occurrence leaves the most room for the others. That takes at
 // most len(s) steps for each byte of the pattern.
 func (p *Like) Match(s string) bool {
-	s, ok := p.parts[0].cutPrefix(s)
-	last := len(p.parts) - 1
+	first, last := p.parts[0], len(p.parts)-1
+	ok := true
+	if !first.isEmpty() {
+		s, ok = first.cutPrefix(s)
+	}
 	if !ok || last == 0 {
 		return ok && s == ""
 	}
-	s, ok = p.parts[last].cutSuffix(s)
+	if !p.parts[last].isEmpty() {
+		s, ok = p.parts[last].cutSuffix(s)
+	}
 	for i := 1; ok && i < last; i++ {
 		s, ok = p.parts[i].after(s)
 	}
 	return ok
 }
+
+func (p likePart) isEmpty() bool { return len(p) == 1 && p[0] == "" }
 
 func (p likePart) cutPrefix(s string) (rest string, ok bool) {
 	s, ok = strings.CutPrefix(s, p[0])

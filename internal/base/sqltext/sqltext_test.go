@@ -118,7 +118,8 @@ func TestPartsAgainstLists(t *testing.T) {
 
 // checkLike compares a pattern with a regular expression.
 func checkLike(t rapid.TB, pattern, text string) {
-	like, err := ParseLike(pattern, '!')
+	var like Like
+	err := like.Parse(pattern, '!')
 	tokens := regexp.MustCompile(`(?s)![!%_]|.`).FindAllString(pattern, -1)
 	if wrong := slices.Contains(tokens, "!"); wrong != (err != nil) {
 		t.Fatalf("%q: error %v", pattern, err)
