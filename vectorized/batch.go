@@ -21,7 +21,7 @@ const batchCost = 100
 // planBatch plans whether a batch may be bit.
 func (c *compiler) planBatch(n *node, bit tri) int32 {
 	if slices.ContainsFunc(n.args, hasNoKernel) {
-		return c.planScalar(n, bit)
+		return c.planExpression(n, bit)
 	}
 	if bit == canNull {
 		var nulls []int32

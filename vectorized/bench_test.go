@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/testing/cputime"
+	"github.com/deltaskip/deltaskip/internal/testing/expressions"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -136,4 +139,32 @@ func partitionFacts(c *schema.Column, n int, rng *rand.Rand) *colstats.Facts {
 		panic(err)
 	}
 	return batch.Facts(0)
+}
+
+// BenchmarkFiles evaluates each operator and function on each type, for statistics that have ranges, single values,
+// NULLs and gaps. BenchmarkRows of package lanes does the same for rows.
+func BenchmarkFiles(b *testing.B) {
+	const n = 4096
+	env := predicate.Env{Zone: time.UTC}
+	for _, sql := range expressions.Each() {
+		b.Run(expressions.Name(sql), func(b *testing.B) {
+			e, _ := expressions.Bind(sql, env)
+			c := newCompiler()
+			root := c.node(&predicate.IsNull{X: e}, &env)
+			id := c.planExpression(root, canTrue) // a plan would answer one column by its step
+			leaf := &c.nodes[id]
+			r := execution{n: n, ev: evaluator{columns: c.ev.columns}}
+			rng := rand.New(rand.NewPCG(1, 2))
+			for _, col := range c.columns {
+				facts := randomColumn(rng, col, n, ofStatistics, expressions.Tame)
+				r.columns, r.encoded = append(r.columns, column{Encoded: facts}), append(r.encoded, facts)
+			}
+			g := register{strategy: r.choose(leaf)}
+			for b.Loop() {
+				r.chunk++
+				r.expression(leaf, &g, g.bits[:], allBits, 0)
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/n, "ns/file")
+		})
+	}
 }

@@ -25,6 +25,7 @@ type compiler struct {
 	nodes   []planNode
 	byKey   map[string]int32
 	key     []byte    // scratch for the keys of the maps
+	slots   int       // counts the expressions that are compiled for lanes
 	ev      evaluator // columns are set when needed
 }
 

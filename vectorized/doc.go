@@ -60,10 +60,9 @@ package vectorized
 // P_i is the part of read i over partition columns, and D_i is the rest.
 //
 //	reads ──► P_i AND D_i ──► nodes ──► plan: AND / OR over leaves, one bit per file
-//	                                      │      step    a column's range meets a set of values   kernels
-//	                                      │      pair    two columns' ranges                      kernels
-//	                                      │      batch   columns' ranges meet a row of values     search
-//	                                      │      scalar  anything else                            file by file
+//	                                      │      step        a column's range meets a set of values   kernels
+//	                                      │      batch       columns' ranges meet a row of values     search
+//	                                      │      expression  anything else                            package lanes
 //	colstats.Batch ── chunks of 4096 ─────┴──► Result{Partition, May}, verdicts ──► First, Scan
 //
 // intern.go makes the nodes, plan*.go plans them, program.go joins the reads, and exec.go runs the result.
@@ -79,9 +78,9 @@ package vectorized
 // one comparison: is a bound less than a constant?
 //
 // The scalar evaluator computes with ranges of values instead (see valueSet). It evaluates exact values with
-// [predicate.Eval], and monotonic functions at the ends of a range. It computes the steps at compile time, and
-// evaluates all other expressions file by file. It can also evaluate a whole plan, as the reference for tests of the
-// kernels.
+// [predicate.Eval], and monotonic functions at the ends of a range. It computes the steps at compile time. Package
+// lanes applies the same rules to all other expressions, for 64 files at once, and leaves only the doubtful files to
+// the scalar evaluator (expression.go). That can also evaluate a whole plan, as the reference for tests of the kernels.
 //
 // Speed:
 //

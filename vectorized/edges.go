@@ -198,7 +198,6 @@ type edges interface {
 	// below the first edge, and changes at each edge.
 	crosses(lower, upper *bound, file int, start bool) bool
 	number(dst []uint64, b *bound, lo, hi int)
-	lessOther(dst []uint64, a, b *bound, lo, hi int)
 }
 
 type (
@@ -241,10 +240,6 @@ func (e numberEdges[T]) crosses(lower, upper *bound, file int, start bool) bool 
 	return (k&1 == 1) != start || k < len(e) && !(hi < e[k])
 }
 
-func (e numberEdges[T]) lessOther(dst []uint64, a, b *bound, lo, hi int) {
-	lessThanOther(dst, values[T](a, lo, hi), values[T](b, lo, hi))
-}
-
 func (numberEdges[T]) number(dst []uint64, b *bound, lo, hi int) {
 	isNumber(dst, values[T](b, lo, hi))
 }
@@ -260,11 +255,6 @@ func (boolEdges) less(dst, _ []uint64, b *bound, lo, hi, _ int) {
 func (boolEdges) between(dst, _ []uint64, _, _ *bound, _, _, _ int) { bitset.Fill(dst, true) }
 func (boolEdges) crosses(_, _ *bound, _ int, _ bool) bool           { return true }
 func (boolEdges) keys(dst []int64, _ *bound) []int64                { return dst }
-
-func (boolEdges) lessOther(dst []uint64, a, b *bound, lo, hi int) {
-	x, y := a.Data(), b.Data()
-	lessThanOtherBit(dst, x.Buffers()[1].Bytes(), x.Offset()+lo, y.Buffers()[1].Bytes(), y.Offset()+lo, hi-lo)
-}
 
 func (boolEdges) number(dst []uint64, _ *bound, lo, hi int) { bitset.Fill(dst, true) }
 

@@ -18,7 +18,6 @@ type wideValues interface {
 	len() int
 	key(k *colstats.Keys, edge int) int64
 	below(b *bound, file, edge int) bool // the bound of the file is less than the edge
-	lessOther(dst []uint64, a, b *bound, lo, hi int)
 }
 
 func (e keyedEdges[E]) len() int { return e.at.len() }
@@ -80,10 +79,6 @@ func (e keyedEdges[E]) crosses(lower, upper *bound, file int, start bool) bool {
 	return (k&1 == 1) != start || k < e.len() && !e.at.below(upper, file, k)
 }
 
-func (e keyedEdges[E]) lessOther(dst []uint64, a, b *bound, lo, hi int) {
-	e.at.lessOther(dst, a, b, lo, hi)
-}
-
 func (keyedEdges[E]) number(dst []uint64, _ *bound, _, _ int) { bitset.Fill(dst, true) }
 
 type decimalEdges []decimal128.Num
@@ -92,16 +87,8 @@ func (e decimalEdges) len() int                             { return len(e) }
 func (e decimalEdges) key(k *colstats.Keys, edge int) int64 { return k.OfDecimal(e[edge]) }
 func (e decimalEdges) below(b *bound, file, edge int) bool  { return b.decimal(file).Less(e[edge]) }
 
-func (decimalEdges) lessOther(dst []uint64, a, b *bound, lo, hi int) {
-	lessThanOtherDecimal(dst, a.decimals[lo:hi], b.decimals[lo:hi])
-}
-
 type stringEdges []string
 
 func (e stringEdges) len() int                             { return len(e) }
 func (e stringEdges) key(k *colstats.Keys, edge int) int64 { return k.OfText(e[edge]) }
 func (e stringEdges) below(b *bound, file, edge int) bool  { return b.text(file) < e[edge] }
-
-func (stringEdges) lessOther(dst []uint64, a, b *bound, lo, hi int) {
-	lessThanOtherString(dst, a.offsets[lo:hi+1], a.data, b.offsets[lo:hi+1], b.data)
-}

@@ -47,8 +47,9 @@ type node struct {
 
 	// Only the compiler uses these. It may change them while a program runs.
 	triedStep   bool
-	step        *step // see stepOf
-	comparisons int   // how many scalar nodes compare the expression with constants
+	step        *step     // see stepOf
+	comparisons int       // how many plan nodes compare the expression with constants
+	lanes       *laneExpr // see lanesOf
 }
 
 type when struct {
@@ -183,17 +184,24 @@ func (n *node) unknown(args []valueSet) valueSet {
 	if n.total {
 		s.null = slices.ContainsFunc(args, func(a valueSet) bool { return a.null })
 	}
-	if cast, ok := n.expr.(*predicate.Cast); ok && cast.To.Kind == schema.String && n.total {
-		switch from := cast.X.Type(); {
-		case isNumeric(from), from.Kind == schema.Date, from.Kind == schema.Timestamp, from.Kind == schema.TimestampNTZ:
-			// The text begins with a sign or a digit, or is Infinity or NaN.
-			s.lo = predicate.StringOf("+")
-			s.hi = predicate.StringOf("NaN")
-			s.hasLo = true
-			s.hasHi = true
-		}
+	if n.printsNumber() {
+		s.lo, s.hasLo = leastNumberText, true
+		s.hi, s.hasHi = mostNumberText, true
 	}
 	return s
+}
+
+// The text of a number, a date or a time begins with a sign or a digit, or is Infinity or NaN.
+var leastNumberText, mostNumberText = predicate.StringOf("+"), predicate.StringOf("NaN")
+
+// printsNumber reports whether n casts a number, a date or a time to a string.
+func (n *node) printsNumber() bool {
+	cast, ok := n.expr.(*predicate.Cast)
+	if !ok || cast.To.Kind != schema.String || !n.total {
+		return false
+	}
+	from := cast.X.Type()
+	return isNumeric(from) || from.Kind == schema.Date || from.Kind == schema.Timestamp || from.Kind == schema.TimestampNTZ
 }
 
 // try evaluates each combination of argument values. It returns false if there are too many.
@@ -247,8 +255,8 @@ func (ev *evaluator) apply(n *node, env *predicate.Env) (valueSet, bool) {
 
 // fail records an error if it is an ANSI error.
 func (ev *evaluator) fail(err error) {
-	var failed *predicate.EvalError
-	ev.failed = ev.failed || errors.As(err, &failed)
+	_, failed := errors.AsType[*predicate.EvalError](err)
+	ev.failed = ev.failed || failed
 }
 
 func (n *node) evalFormula(env *predicate.Env, row predicate.Row) (lo, hi predicate.Value, err error) {
@@ -333,7 +341,6 @@ func (ev *evaluator) corners(n *node, e *predicate.Arith, args []valueSet) value
 	switch {
 	case e.Op == predicate.Mod, !isNumeric(a.lo.Type), !isNumeric(b.lo.Type),
 		!a.hasLo || !a.hasHi || !b.hasLo || !b.hasHi,
-		a.nan || b.nan,
 		// With infinities, numbers between the corners can give NaN, such as 0 * Inf.
 		isFloat(n.typ()) && (infinite(a) || infinite(b)),
 		divides && sign(b.lo)*sign(b.hi) <= 0:
@@ -354,6 +361,7 @@ func (ev *evaluator) corners(n *node, e *predicate.Arith, args []valueSet) value
 		}
 	}
 	result.null = a.null || b.null
+	result.nan = a.nan || b.nan // NaN gives NaN, and leaves the bounds of the other values alone
 	result.exact = result.exact && !isFloat(n.typ())
 	return result
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/codeset"
 	"github.com/deltaskip/deltaskip/internal/base/effort"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/engine/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -40,20 +41,22 @@ type execution struct {
 	chunk     uint64   // counts the chunks of all batches
 	batches   uint64   // counts the batches
 	files     [chunkWords]uint64
-	spare     [chunkWords]uint64 // temporary memory for the current leaf
-	registers []*register        // by plan node; nil until needed, because an index skips most nodes
+	spare     [chunkWords]uint64  // temporary memory for the current leaf
+	registers []*register         // by plan node; nil until needed, because an index skips most nodes
+	encoded   []*colstats.Encoded // like columns
+	lanes     lanes.Evaluator
+	truths    []*chunkTruth // by laneExpr.slot; nil until needed
 	ev        evaluator
-	cache     map[string]answer // by scalar node and partition values
-	key       []byte            // of the cache
-	// cheapOnly means that a scalar node is evaluated only if files share its results (byCodes). Other scalar nodes
-	// keep all files. See [Program.Prune].
+	cache     map[string]tri // by node and partition values
+	key       []byte         // of the cache
+	// cheapOnly means that some column is pending. Then an expression keeps all files if it needs that column or the
+	// scalar evaluator, unless files share its results (byCodes). See [Program.Prune].
 	cheapOnly bool
 	// forced is only set by tests. They choose among the ways that are possible, whatever the thresholds say.
 	forced strategy
 
 	// Temporary memory of leaves.
-	word   wordSearch
-	paired [2]operand
+	word wordSearch
 }
 
 // A register has the results of a plan node for the current chunk.
@@ -70,7 +73,7 @@ type register struct {
 	strategy strategy    // see choose
 	sieve    *sieve      // of a test with a sieve
 	entries  codeset.Set // of a test on a column with codes: its results
-	answers  []answer    // of a scalar node with codes: its results by combination of entries
+	answers  []answer    // of an expression with codes: its results by combination of entries
 	searches []search    // one for a batch of values, and one for each index of an OR
 }
 
@@ -88,14 +91,17 @@ func (r *execution) start(p *Program, b *colstats.Batch) error {
 	r.hi = 0
 	if len(r.columns) < p.width {
 		r.columns, r.ev.columns = make([]column, p.width), make([]valueSet, p.width)
+		r.encoded = make([]*colstats.Encoded, p.width)
 	}
 	clear(r.columns)
+	clear(r.encoded)
 	for i, d := range p.layout.Demands {
 		e := b.Encoded(i)
 		if err := checkFacts(&e.Entries, d.Column, p.types[i], e.Len); err != nil {
 			return err
 		}
 		r.columns[p.numbers[i]].Encoded = e
+		r.encoded[p.numbers[i]] = e
 	}
 	if len(r.registers) < len(p.nodes) {
 		r.registers = append(r.registers, make([]*register, len(p.nodes)-len(r.registers))...)
@@ -123,7 +129,7 @@ func (r *execution) prepare(n *planNode, g *register) {
 	switch n.kind {
 	case planStep:
 		r.prepareTest(&n.test, &r.columns[n.column], g)
-	case planScalar:
+	case planExpr:
 		if g.strategy.has(byCodes) {
 			g.answers = grow(g.answers, r.combinations(n.expr))
 			clear(g.answers)
@@ -326,16 +332,12 @@ func (r *execution) leaf(n *planNode, g *register, todo, keep []uint64) {
 			codeset.Match(&g.entries, dst, r.columns[n.column].Codes[lo:hi])
 		case n.kind == planStep:
 			n.test.setBits(dst, keep[from:to], r.spare[:], &r.columns[n.column], g, lo, hi)
-		case s.has(byPair):
-			r.pair(n, dst, keep[from:to], lo, hi)
 		case s.has(bySearch):
 			r.search(n, &g.searches[0], dst, todo[from:to], lo, hi)
 		case s == 0:
 			bitset.Fill(dst, true)
-		case s.has(byCodes):
-			r.scalarByCodes(n, g, dst, todo[from:to], lo)
 		default:
-			r.scalar(n, s, dst, todo[from:to], lo)
+			r.expression(n, g, dst, todo[from:to], lo)
 		}
 		from = to
 	}

@@ -111,7 +111,7 @@ func (c *compiler) boxesAround(id int32) (around []box) {
 		if around == nil {
 			return []box{{batch}}
 		}
-	case planScalar:
+	case planExpr:
 		return c.boxesOfScalar(n)
 	}
 	return around

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/deltaskip/deltaskip/internal/engine/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -17,7 +18,7 @@ import (
 // node prepares an expression. Equal expressions share a node.
 func (c *compiler) node(e predicate.Expr, env *predicate.Env) *node {
 	e = forStatistics(e)
-	children := arguments(e)
+	children := lanes.Arguments(e)
 	args := make([]*node, len(children))
 	for i, child := range children {
 		args[i] = c.node(child, env)

@@ -2,16 +2,13 @@ package vectorized
 
 import (
 	"cmp"
-	"math/bits"
-
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 )
 
-// The kernels compare one bound of many files with a constant, or with another bound. Each kernel fills the words of
-// dst for its files, LSB first, and clears the bits past the last file. Kernels do not allocate, do not retain their
-// arguments and cannot fail. They know nothing about Delta or NULLs: the caller decides what a bit means if a bound is
+// The kernels compare one bound of many files with a constant. Each kernel fills the words of dst for its files, LSB
+// first, and clears the bits past the last file. Kernels do not allocate, do not retain their arguments and cannot
+// fail. They know nothing about Delta or NULLs: the caller decides what a bit means if a bound is
 // missing, for a whole word at once.
 //
 // All kernels compute "less than". That is sufficient because all types here are totally ordered: a <= b is not b < a,
@@ -79,58 +76,6 @@ func isNumber[T numeric](dst []uint64, values []T) {
 func notSet(dst []uint64, packed []byte, offset, n int) {
 	for w := range (n + 63) / 64 {
 		dst[w] = ^bitset.Load(packed, offset+w*64) & bitset.Mask(w, n)
-	}
-}
-
-// lessThanOther sets the bits of the files whose value in a is less than their value in b. In Spark's order, NaN is the
-// greatest value. Both slices must have the same length.
-func lessThanOther[T cmp.Ordered](dst []uint64, a, b []T) {
-	for w := range (len(a) + 63) / 64 {
-		as := a[w*64 : min(w*64+64, len(a))]
-		bs := b[w*64:][:len(as)]
-		var less uint64
-		for i, v := range as { // v == v is false only for NaN
-			u := bs[i]
-			less |= (b2u(v < u) | b2u(v == v)&b2u(u != u)) << (i & 63)
-		}
-		dst[w] = less
-	}
-}
-
-// lessThanOtherDecimal is like lessThanOther, for decimals of the same scale.
-func lessThanOtherDecimal(dst []uint64, a, b []decimal128.Num) {
-	for w := range (len(a) + 63) / 64 {
-		as := a[w*64 : min(w*64+64, len(a))]
-		bs := b[w*64:][:len(as)]
-		var less uint64
-		for i, v := range as {
-			_, borrow := bits.Sub64(v.LowBits(), bs[i].LowBits(), 0)
-			_, borrow = bits.Sub64(uint64(v.HighBits())^signBit, uint64(bs[i].HighBits())^signBit, borrow)
-			less |= borrow << (i & 63)
-		}
-		dst[w] = less
-	}
-}
-
-// lessThanOtherString is like lessThanOther, for strings in byte order.
-func lessThanOtherString(dst []uint64, aOffsets []int32, aData []byte, bOffsets []int32, bData []byte) {
-	n := len(aOffsets) - 1
-	for w := range (n + 63) / 64 {
-		var less uint64
-		first := w * 64
-		for i := range min(64, n-first) {
-			a := aData[aOffsets[first+i]:aOffsets[first+i+1]]
-			b := bData[bOffsets[first+i]:bOffsets[first+i+1]]
-			less |= b2u(string(a) < string(b)) << (i & 63)
-		}
-		dst[w] = less
-	}
-}
-
-// lessThanOtherBit is like lessThanOther, for packed booleans. false is less than true.
-func lessThanOtherBit(dst []uint64, a []byte, aOffset int, b []byte, bOffset, n int) {
-	for w := range (n + 63) / 64 {
-		dst[w] = ^bitset.Load(a, aOffset+w*64) & bitset.Load(b, bOffset+w*64) & bitset.Mask(w, n)
 	}
 }
 

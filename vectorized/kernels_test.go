@@ -99,12 +99,6 @@ func (k *harness) check() {
 			return k.lower[i].Compare(at[edge]) < 0 && k.upper[i].Compare(at[edge-1]) >= 0
 		})
 	}
-	k.compare("lessOther", lo, func(dst []uint64) {
-		e.lessOther(dst, lower, upper, lo, k.n)
-	}, func(i int) bool { return k.lower[i].Compare(k.upper[i]) < 0 })
-	k.compare("lessOther", lo, func(dst []uint64) {
-		e.lessOther(dst, upper, lower, lo, k.n)
-	}, func(i int) bool { return k.upper[i].Compare(k.lower[i]) < 0 })
 	k.compare("number", lo, func(dst []uint64) {
 		e.number(dst, lower, lo, k.n)
 	}, func(i int) bool { return !math.IsNaN(k.lower[i].F) })

@@ -20,9 +20,9 @@ type planNode struct {
 	ask    ask
 	test   test
 
-	expr *node // of planScalar, planPair and planBatch
-	bit  tri
-	pair pairTest
+	expr  *node // of planExpr and planBatch
+	bit   tri
+	lanes *laneExpr // of planExpr; nil if only the scalar evaluator supports the expression
 
 	cost   int
 	shared bool // used more than once
@@ -35,10 +35,9 @@ const (
 	planAlways                 // TRUE for every file
 	planAnd
 	planOr
-	planStep   // an ask, evaluated by kernels
-	planPair   // a comparison of two columns, by kernels
-	planBatch  // a search in a batch of values whose operands are columns, by kernels
-	planScalar // any other expression, evaluated file by file
+	planStep  // an ask, evaluated by kernels
+	planBatch // a search in a batch of values whose operands are columns, by kernels
+	planExpr  // any other expression, evaluated on columns
 )
 
 // The first two nodes are always the constants.
@@ -125,7 +124,7 @@ func (c *compiler) planAnew(n *node, bit tri, given *premise) int32 {
 	if w, ok := wrapperOf(n); ok {
 		return c.planWrapper(w, bit, given)
 	}
-	switch e := n.expr.(type) {
+	switch n.expr.(type) {
 	case *predicate.Not:
 		return c.plan(n.args[0], bit.not(), given)
 	case *predicate.And:
@@ -139,14 +138,10 @@ func (c *compiler) planAnew(n *node, bit tri, given *premise) int32 {
 		return c.conjunction(n, bit, canFalse, canTrue, given)
 	case *predicate.Batch:
 		return c.planBatch(n, bit)
-	case *predicate.Compare:
-		if id, ok := c.planPair(n, e.Op, bit); ok {
-			return id
-		}
 	}
 	id := always
 	if !n.hopeless() && !(s != nil && n.againstRange()) {
-		id = c.planScalar(n, bit)
+		id = c.planExpression(n, bit)
 	}
 	if s != nil { // the step uses the range, while the scalar evaluator can prove more about files with a single value
 		id = c.all(c.askStep(s, bit, given), id)
@@ -184,24 +179,21 @@ func constant(b bool) int32 {
 	return never
 }
 
-func (c *compiler) planScalar(n *node, bit tri) int32 {
-	return c.place(fmt.Sprintf("scalar %p %d", n, bit), func() planNode {
+// These are the costs for each node of an expression. A comparison with a constant costs about 2.
+const (
+	laneCost   = 10
+	scalarCost = 1000
+)
+
+func (c *compiler) planExpression(n *node, bit tri) int32 {
+	return c.place(fmt.Sprintf("expression %p %d", n, bit), func() planNode {
 		if x := n.comparedOperand(); x != nil {
 			x.comparisons++
 		}
-		return planNode{kind: planScalar, expr: n, bit: bit, cost: 1000 * n.size}
+		planned := planNode{kind: planExpr, expr: n, bit: bit, lanes: c.lanesOf(n), cost: scalarCost * n.size}
+		if planned.lanes != nil {
+			planned.cost = laneCost * n.size
+		}
+		return planned
 	})
-}
-
-// planPair plans a comparison of two columns by kernels. It returns false if that is not possible.
-func (c *compiler) planPair(n *node, op predicate.CompareOp, bit tri) (int32, bool) {
-	_, ok := n.args[0].expr.(*predicate.Column)
-	_, ok2 := n.args[1].expr.(*predicate.Column)
-	t := n.args[0].typ()
-	if !ok || !ok2 || domainOf(t).unordered || op == predicate.NullSafe || bit == canNull {
-		return 0, false
-	}
-	return c.place(fmt.Sprintf("pair %p %d", n, bit), func() planNode {
-		return planNode{kind: planPair, expr: n, bit: bit, pair: makePair(t, op, bit), cost: 10}
-	}), true
 }

@@ -83,23 +83,7 @@ func equalities(in *predicate.In) predicate.Expr {
 	return predicate.AnyOf(args...)
 }
 
-// arguments returns the children of an expression that become nodes. These are all children except the constants of an
-// IN list.
-func arguments(e predicate.Expr) []predicate.Expr {
-	in, ok := e.(*predicate.In)
-	if !ok {
-		return e.Children()
-	}
-	args := []predicate.Expr{in.X}
-	for _, member := range in.List {
-		if _, ok := member.(*predicate.Literal); !ok {
-			args = append(args, member)
-		}
-	}
-	return args
-}
-
-// withArguments returns e with other arguments, in the order of arguments.
+// withArguments returns e with other arguments, in the order of [lanes.Arguments].
 func withArguments(e predicate.Expr, args []predicate.Expr) predicate.Expr {
 	if in, ok := e.(*predicate.In); ok {
 		args = slices.Clone(args)

@@ -22,10 +22,11 @@ const (
 //	  all of
 //	    id < 50  [intervals]
 //	    p = 1  [intervals, codes]
-//	  (id + size) > 7  [scalar]
+//	  (id + size) > 7  [columns]
 //
 // The brackets name the strategies for a large checkpoint. Few files, or the JSON of a commit, may get simpler ones.
-// "scalar" without "codes" takes about a hundred times as long for a file as "intervals".
+// "columns" takes about ten times as long for a file as "intervals", and "scalar" a thousand times, unless they come
+// with "codes".
 //
 // The text is for people, and may change in any release. It abbreviates long plans.
 func (p *Program) String() string {

@@ -32,8 +32,8 @@ func TestPlans(t *testing.T) {
 		{[]string{"s > 'a' AND s <= 'c' OR s = 'x'"}, "s > 'a' AND s <= 'c' OR s = 'x'  [intervals]"},
 		{[]string{"year(dt) = 2020"}, "dt >= 2020-01-01 AND dt < 2021-01-01  [intervals]"},
 		{[]string{"l IN (1, 3, 5, 7, 9, 11, 13)"}, "l = 1 OR l = 3 OR l = 5 OR 4 more  [sieve]"},
-		{[]string{"l < l2"}, "l < l2  [pair]"},
-		{[]string{"p % 2 = 1"}, "all of\n  p has a value  [intervals, codes]\n  (p % 2) = 1  [scalar, codes, cache]"},
+		{[]string{"l < l2"}, "l < l2  [columns]"},
+		{[]string{"p % 2 = 1"}, "all of\n  p has a value  [intervals, codes]\n  (p % 2) = 1  [columns, codes, cache]"},
 		{
 			numbered("p = %d AND l = %[1]d", 100),
 			"all of\n  (p) matches a row of values  [search, codes]\n" +
@@ -41,7 +41,7 @@ func TestPlans(t *testing.T) {
 		},
 		{
 			[]string{"p = 1 AND l < 50", "i + i2 > 7"},
-			"any of\n  all of\n    l < 50  [intervals]\n    p = 1  [intervals, codes]\n  (i + i2) > 7  [scalar]",
+			"any of\n  all of\n    l < 50  [intervals]\n    p = 1  [intervals, codes]\n  (i + i2) > 7  [columns]",
 		},
 	} {
 		if got := mustCompile(t, Options{}, tt.reads...).String(); got != tt.want {

@@ -121,7 +121,7 @@ func (c *compiler) demands(p *Program) []colstats.Demand {
 		switch n.kind {
 		case planStep:
 			demand(n.column, n.test.bounds)
-		case planPair, planBatch, planScalar:
+		case planBatch, planExpr:
 			for _, i := range n.expr.columns {
 				demand(i, slices.Contains(n.expr.ranged, i))
 			}
@@ -132,7 +132,7 @@ func (c *compiler) demands(p *Program) []colstats.Demand {
 	// columns.
 	evaluated := make([]bool, len(c.nodes))
 	for id, n := range c.nodes {
-		evaluated[id] = n.kind == planScalar || slices.ContainsFunc(n.args, func(a int32) bool { return evaluated[a] })
+		evaluated[id] = n.kind == planExpr || slices.ContainsFunc(n.args, func(a int32) bool { return evaluated[a] })
 	}
 	for _, r := range p.reads {
 		if r.exact != nil && evaluated[r.partition] {

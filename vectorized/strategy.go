@@ -20,9 +20,9 @@ const (
 	byIntervals    strategy = 1 << iota // a step: one pass of a kernel for each interval (edges.go)
 	bySieve                             // a step: one lookup for each file (sieve.go)
 	byBinarySearch                      // a step: a search among the edges for each file (edges.go)
-	byPair                              // two columns: kernels compare their bounds (pair.go)
 	bySearch                            // a batch of values: a search among its rows for each file (search.go)
-	byScalar                            // any other expression: the scalar evaluator (scalar.go)
+	byColumns                           // any other expression: package lanes, and the scalar evaluator for its doubts (expression.go)
+	byScalar                            // an expression that lanes can't hold: the scalar evaluator (scalar.go)
 
 	// These save a leaf some of its work.
 	byCodes  // files that share an entry share its result (codes.go)
@@ -35,7 +35,7 @@ const (
 
 // strategyNames are in the order of the constants.
 var strategyNames = [...]string{
-	"intervals", "sieve", "binary search", "pair", "search", "scalar", "codes", "sparse", "join", "cache", "boxes",
+	"intervals", "sieve", "binary search", "search", "columns", "scalar", "codes", "sparse", "join", "cache", "boxes",
 }
 
 func (s strategy) has(way strategy) bool { return s&way != 0 }
@@ -102,8 +102,6 @@ func (r *execution) choose(n *planNode) (s strategy) {
 		} else if n.test.byBoundsAlone() && r.takes(bySparse, !hasTexts(c.Entries.Column.Type)) {
 			s |= bySparse // a single string takes longer to load than the keys of its word
 		}
-	case planPair:
-		s = byPair
 	case planBatch:
 		s = bySearch
 		operands := n.expr.args
@@ -115,14 +113,17 @@ func (r *execution) choose(n *planNode) (s strategy) {
 		if len(operands) > 1 && r.takes(byJoin, r.paysForJoin(n.expr)) {
 			s |= byJoin
 		}
-	case planScalar:
+	case planExpr:
+		s = byScalar
+		if n.lanes != nil && r.takes(byColumns, true) {
+			s = byColumns
+		}
+		isPending := func(column int) bool { return r.columns[column].Pending }
 		switch {
 		case r.takes(byCodes, true) && r.combinations(n.expr) > 0:
-			s = byScalar | byCodes
-		case r.cheapOnly:
+			s |= byCodes
+		case r.cheapOnly && (s == byScalar || slices.ContainsFunc(n.expr.columns, isPending)):
 			return 0
-		default:
-			s = byScalar
 		}
 		isData := func(column int) bool { return !r.columns[column].Entries.Column.Partition }
 		if r.takes(byCache, true) && !slices.ContainsFunc(n.expr.columns, isData) {

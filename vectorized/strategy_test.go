@@ -124,7 +124,9 @@ func TestForcedStrategiesEqualTheReference(t *testing.T) {
 		{byIntervals | byCodes, coded},
 		{bySieve | byCodes, coded},
 		{byBinarySearch | byCodes, coded},
-		{byPair, []reads{{"l < l2", 1}, {"d >= d2", 1}, {"s = s2", 1}, {"e <> e2 AND e > e2", 1}}},
+		{byColumns, []reads{{"l < l2", 1}, {"d >= d2", 1}, {"s = s2", 1}, {"e <> e2 AND e > e2", 1}, {"i + i2 > 0", 1}}},
+		{byColumns | byCache, functions},
+		{byColumns | byCodes, functions},
 		{bySearch, searches},
 		{bySearch | byCodes, searches},
 		{bySearch | byCodes | byJoin, searches},
@@ -175,8 +177,8 @@ func TestThresholdsChooseTheStrategy(t *testing.T) {
 		{pairs, rows - 1, bySearch | byCodes},
 		{slices.Concat(numbered("p = 1 AND l = %d", maxJoined), numbered("p = 2 AND l = %d", maxJoined)), 2000,
 			bySearch | byCodes},
-		{[]string{"p % 3 = 1"}, 100, byScalar | byCodes | byCache},
-		{[]string{"concat(reverse(ps), p) > '5'"}, 100, byScalar | byCache},
+		{[]string{"p % 3 = 1"}, 100, byColumns | byCodes | byCache},
+		{[]string{"concat(reverse(ps), p) > '5'"}, 100, byColumns | byCache},
 	} {
 		p := mustCompile(t, Options{}, tt.reads...)
 		const codes = true

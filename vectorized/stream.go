@@ -192,8 +192,9 @@ var scratches = sync.Pool{New: func() any { return new(Scratch) }}
 // put returns s to the pool and drops its references to the batch.
 func (s *Scratch) put() {
 	s.run.cheapOnly = false
-	clear(s.run.paired[:])
 	clear(s.run.columns)
+	clear(s.run.encoded)
+	s.run.lanes.Forget()
 	scratches.Put(s)
 }
 

@@ -157,7 +157,7 @@ func (j *judge) tells(id int32, doubt string) bool {
 		return n.test.bounds && usable(n.column) || !n.test.bounds && doubt == ""
 	case planBatch: // like an AND of its comparisons
 		return slices.ContainsFunc(n.expr.columns, usable)
-	case planPair, planScalar:
+	case planExpr:
 		if n.expr.opaque {
 			return false
 		}
