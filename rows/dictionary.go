@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -17,47 +19,54 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// Most conditions are about one column, and most columns have a dictionary. Such a condition is evaluated once for each
-// value of the dictionary. A row then costs one lookup in a table, and no row is read if no value matches.
+// Most columns have a dictionary, and most conditions are about one column, or about a few with small dictionaries.
+// Such a condition is evaluated once for each combination of their values. A row then costs one lookup in a table, and
+// no row is read if no combination matches.
 
-// A condition is the AND of all conjuncts of a read that use only one column.
+// A condition is the AND of all conjuncts of a read that use the same columns.
 type condition struct {
-	column  *schema.Column
+	columns []*schema.Column
 	read    *predicate.Predicate
-	program *vectorized.Program
+	program func() (*vectorized.Program, error) // compiles it when first needed
+	// tooMany is set once a row group has had too many combinations. Others are alike, so their dictionaries aren't
+	// read in vain.
+	tooMany atomic.Bool
 }
+
+// rowsPerCombination is the least number of rows that pay for making a combination of several values.
+const rowsPerCombination = 4
 
 // conditions are the parts of a read.
 type conditions struct {
-	list     []condition
-	complete bool // the read has no other conjunct
+	list     []*condition // those with fewer columns come first
+	complete bool         // the read has no other conjunct
 }
 
 // splitRead returns the conditions of a read.
 func splitRead(read *predicate.Predicate) conditions {
 	c := conditions{complete: true}
-	var columns []*schema.Column
-	conjuncts := map[*schema.Column][]predicate.Expr{}
+	var conjuncts [][]predicate.Expr // parallel to c.list
 	for _, e := range predicate.Conjuncts(read.Root) {
 		used := predicate.ColumnsOf(e)
-		if len(used) != 1 || !(&predicate.Predicate{Root: e}).Deterministic() {
+		if len(used) == 0 || !(&predicate.Predicate{Root: e}).Deterministic() {
 			c.complete = false
 			continue
 		}
-		conjuncts[used[0]] = append(conjuncts[used[0]], e)
-		if len(conjuncts[used[0]]) == 1 {
-			columns = append(columns, used[0])
+		slices.SortFunc(used, func(a, b *schema.Column) int { return slices.Compare(a.Path, b.Path) })
+		i := slices.IndexFunc(c.list, func(other *condition) bool { return slices.Equal(other.columns, used) })
+		if i < 0 {
+			i = len(c.list)
+			c.list, conjuncts = append(c.list, &condition{columns: used}), append(conjuncts, nil)
 		}
+		conjuncts[i] = append(conjuncts[i], e)
 	}
-	for _, column := range columns {
-		part := &predicate.Predicate{Root: predicate.AllOf(conjuncts[column]...), Table: read.Table, Env: read.Env}
-		program, err := vectorized.Compile([]*predicate.Predicate{part}, vectorized.Options{Verdicts: true, Workers: 1})
-		if err != nil {
-			c.complete = false
-			continue
-		}
-		c.list = append(c.list, condition{column, part, program})
+	for i, part := range c.list {
+		part.read = &predicate.Predicate{Root: predicate.AllOf(conjuncts[i]...), Table: read.Table, Env: read.Env}
+		part.program = sync.OnceValues(func() (*vectorized.Program, error) {
+			return vectorized.Compile([]*predicate.Predicate{part.read}, vectorized.Options{Verdicts: true, Workers: 1})
+		})
 	}
+	slices.SortStableFunc(c.list, func(a, b *condition) int { return len(a.columns) - len(b.columns) })
 	return c
 }
 
@@ -81,52 +90,48 @@ func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection) (bool,
 }
 
 // apply removes the rows for which a condition is not TRUE. If it can't, it removes none and returns false.
-func (s *scan) apply(ctx context.Context, c condition, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
-	source := &s.columns[slices.Index(s.Matcher.columns, c.column)]
-	if !source.ordered || source.upper != nil {
+func (s *scan) apply(ctx context.Context, c *condition, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
+	most := max(rows.Count(), datacolumn.BatchRows) // beyond that, evaluating the rows is less work
+	if len(c.columns) > 1 {
+		if c.tooMany.Load() || rows.Count() < datacolumn.BatchRows {
+			return false, nil
+		}
+		most = rows.Count() / rowsPerCombination
+	}
+	all, err := s.dictionariesOf(c.columns, rows.Group)
+	if all == nil {
+		return false, err
+	}
+	defer all.close()
+	if err := all.open(ctx, s.parquet, rows.Group, o, most); err != nil {
+		return false, err
+	}
+	if all.combinations > most {
+		c.tooMany.Store(all.combinations > rows.Len/rowsPerCombination)
 		return false, nil
 	}
-	if source.constant != nil {
-		matches, ok := s.appendMatches(nil, c, source.constant)
-		if ok && matches[0] == 0 {
-			clear(rows.Rows)
-		}
-		return ok, nil
-	}
-	if coded, err := s.parquet.Coded(rows.Group, source.data); !coded {
-		return false, err
-	}
-	group, err := s.parquet.OpenGroup(ctx, rows.Group, []*datacolumn.Column{source.data}, o)
-	if err != nil {
-		return false, err
-	}
-	defer group.Close()
-	n, err := group.Codes()
-	if err != nil || int64(n) > max(rows.Count(), datacolumn.BatchRows) { // evaluating the rows is less work
-		return false, err
-	}
-	switch matches, ok := s.judgeCodes(ctx, c, group, n); {
+	switch matches, ok := s.judgeCombinations(ctx, c, all); {
 	case !ok:
 		return false, nil
 	case bytes.IndexByte(matches, 1) < 0:
 		clear(rows.Rows)
 	case bytes.IndexByte(matches, 0) >= 0:
-		return true, keepCodes(ctx, group, setOf(matches), rows)
+		return true, keepCodes(ctx, all, setOf(matches), rows)
 	}
 	return true, nil
 }
 
-// judgeCodes returns 1 for each of n codes whose value matches, and 0 for the others. It returns false if some value
-// can't be read or evaluated. That is only an error if a row has the value, which the caller finds out.
-func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Group, n int) (matches []byte, ok bool) {
-	s.matches = slices.Grow(s.matches[:0], n)
-	for matches = s.matches; len(matches) < n; {
-		values, err := group.Decode(len(matches), min(n-len(matches), datacolumn.BatchRows))
+// judgeCombinations returns 1 for each combination that matches, and 0 for the others. It returns false if one can't be
+// read or evaluated. That is only an error if a row has it, which the caller finds out.
+func (s *scan) judgeCombinations(ctx context.Context, c *condition, all *dictionaries) (matches []byte, ok bool) {
+	s.matches = slices.Grow(s.matches[:0], int(all.combinations))
+	for matches = s.matches; int64(len(matches)) < all.combinations; {
+		values, err := all.decode(len(matches), s.o.Allocator)
 		if err != nil {
 			return nil, false
 		}
-		matches, ok = s.appendMatches(matches, c, values)
-		values.Release()
+		matches, ok = s.appendMatches(matches, c, &cell.Row{Columns: c.columns, Arrays: values})
+		datacolumn.Release(values)
 		if !ok || ctx.Err() != nil {
 			return nil, false
 		}
@@ -134,21 +139,27 @@ func (s *scan) judgeCodes(ctx context.Context, c condition, group *datacolumn.Gr
 	return matches, true
 }
 
-// appendMatches appends 1 for each value for which a condition is TRUE, and 0 for the others.
-func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []byte, ok bool) {
-	layout := c.program.Layout()
-	columns := slices.Repeat([]arrow.Array{values}, len(layout.Demands))
-	facts, err := colstats.BatchFromValues(layout, values.Len(), columns)
+// appendMatches appends 1 for each row for which a condition is TRUE, and 0 for the others.
+func (s *scan) appendMatches(dst []byte, c *condition, rows *cell.Row) (_ []byte, ok bool) {
+	program, err := c.program()
+	if err != nil {
+		return nil, false
+	}
+	n, layout := rows.Arrays[0].Len(), program.Layout()
+	var demanded []arrow.Array
+	for _, d := range layout.Demands {
+		demanded = append(demanded, rows.Of(d.Column))
+	}
+	facts, err := colstats.BatchFromValues(layout, n, demanded)
 	if err != nil {
 		return nil, false
 	}
 	defer facts.Release()
-	verdicts, err := c.program.Eval(facts, &s.scratch)
+	verdicts, err := program.Eval(facts, &s.scratch)
 	if err != nil {
 		return nil, false
 	}
-	rows := &cell.Row{Columns: []*schema.Column{c.column}, Arrays: []arrow.Array{values}}
-	o := s.matchBy(verdicts, c.read, bitset.Range(0, values.Len()), rows)
+	o := s.matchBy(verdicts, c.read, bitset.Range(0, n), rows)
 	for rows.Index = range bitset.Each(o.doubt) {
 		match, err := s.decide(c.read, rows)
 		if err != nil || match == maybe {
@@ -157,7 +168,7 @@ func (s *scan) appendMatches(dst []byte, c condition, values arrow.Array) (_ []b
 		bitset.SetIf(o.yes, rows.Index, match == yes)
 	}
 	first := len(dst)
-	dst = append(dst, make([]byte, values.Len())...)
+	dst = append(dst, make([]byte, n)...)
 	for i := range bitset.Each(o.yes) {
 		dst[first+i] = 1
 	}
@@ -176,8 +187,8 @@ func setOf(matches []byte) *codeset.Set {
 	return set
 }
 
-// keepCodes removes the rows whose code doesn't match.
-func keepCodes(ctx context.Context, group *datacolumn.Group, matches *codeset.Set, rows *Selection) error {
+// keepCodes removes the rows whose combination doesn't match.
+func keepCodes(ctx context.Context, all *dictionaries, matches *codeset.Set, rows *Selection) error {
 	mask := datacolumn.Mask{Set: rows.Rows}
 	var others, matching datacolumn.RowSet
 	for rest := (datacolumn.Run{To: rows.Len}); ctx.Err() == nil; {
@@ -185,7 +196,7 @@ func keepCodes(ctx context.Context, group *datacolumn.Group, matches *codeset.Se
 		if r.Len() == 0 {
 			return nil
 		}
-		codes, err := group.ReadCodes(r.From, int(r.Len()))
+		codes, err := all.read(r)
 		if err != nil {
 			return err
 		}

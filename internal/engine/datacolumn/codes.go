@@ -17,17 +17,22 @@ func (c *Column) isLeaf(l *leafColumn) bool {
 	return c != nil && c.leaf == l && c.Node == l.node && !c.presence
 }
 
-// Codes returns the number of codes of a coded Group's column.
-func (g *Group) Codes() (codes int, err error) {
-	if codes, _, err = g.readers[0].column.Dictionary(); err != nil {
-		return 0, ColumnError(g.readers[0].name, err)
+// Codes returns the number of codes of a coded Group's column, and the size of the longest value.
+func (g *Group) Codes() (codes, longest int, err error) {
+	if codes, longest, err = g.readers[0].column.Dictionary(); err != nil {
+		return 0, 0, ColumnError(g.readers[0].name, err)
 	}
-	return codes, nil
+	return codes, longest, nil
 }
 
-// Decode returns the values of n consecutive codes of a coded Group's column. The caller releases the result.
-func (g *Group) Decode(first, n int) (arrow.Array, error) {
+// DecodeRange returns the values of n consecutive codes of a coded Group's column. The caller releases the result.
+func (g *Group) DecodeRange(first, n int) (arrow.Array, error) {
 	return g.readers[0].decoded(g.readers[0].column.DecodeRange(first, n))
+}
+
+// Decode is like DecodeRange for any codes, which it overwrites.
+func (g *Group) Decode(codes []uint32) (arrow.Array, error) {
+	return g.readers[0].decoded(g.readers[0].column.Decode(codes))
 }
 
 // ReadCodes returns the codes of n rows of a coded Group, which follow those of the last call. from is the first row,

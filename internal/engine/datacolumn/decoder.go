@@ -67,6 +67,13 @@ func (b *Batch) Positions() []int64 {
 	return positions
 }
 
+func (b *Batch) countWanted() (n int) {
+	for _, r := range b.Runs {
+		n += int(b.wantedIn(r).Count())
+	}
+	return n
+}
+
 // gather returns the positions of the wanted rows among the decoded rows, or nil if all are wanted.
 func (b *Batch) gather() []int {
 	if !slices.ContainsFunc(b.Runs, func(r Run) bool { return b.wantedIn(r).Count() < r.Len() }) {
@@ -166,8 +173,11 @@ func (p *pass) next(ctx context.Context) (err error) {
 	}
 	b.Len = int(b.Runs.Count())
 	var kept []int
-	if p.Gathers {
+	switch decodes := slices.ContainsFunc(p.Columns, func(c *Column) bool { return c != nil }); {
+	case p.Gathers && decodes:
 		kept = b.gather()
+	case p.Gathers: // such as for a count, which needs no positions
+		b.Len = b.countWanted()
 	}
 	if kept != nil {
 		b.Len = len(kept)
