@@ -85,7 +85,7 @@ size, numRecords, partition values, verdict, and the bounds that the predicates 
 }
 
 func (a *app) files(ctx context.Context, table string, f filesFlags) error {
-	defer collectForScan(strings.Contains(table, "://"))()
+	defer base.CollectForScan(strings.Contains(table, "://"))()
 	t, err := a.openTable(ctx, table, f.at)
 	if err != nil {
 		return err

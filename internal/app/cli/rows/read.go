@@ -51,6 +51,8 @@ base64.`,
 }
 
 func (a *app) read(ctx context.Context, name string, f *readFlags) error {
+	const distantLog = false
+	defer base.CollectForScan(distantLog)()
 	zone, err := a.Location()
 	if err != nil {
 		return err

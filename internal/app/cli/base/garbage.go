@@ -1,4 +1,4 @@
-package diagnose
+package base
 
 import (
 	"os"
@@ -7,16 +7,16 @@ import (
 	"sync"
 )
 
-// collectForScan sets the garbage collector for one pass over a log, unless the user has set it. The first collection
-// comes at 24 MiB, which most scans of struct statistics never reach. For a distant table, most of the heap is what was
-// read ahead. That has no pointers, so collecting often is cheap, and keeps it from doubling.
-func collectForScan(distant bool) (restore func()) {
+// CollectForScan sets the garbage collector for one pass over a log or a table, unless the user has set it. The first
+// collection comes at 24 MiB, which many scans never reach. For a distant log, most of the heap is what was read ahead.
+// That has no pointers, so collecting often is cheap, and keeps it from doubling.
+func CollectForScan(distantLog bool) (restore func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
 	before := debug.SetGCPercent(600) // of the runtime's least heap, 4 MiB
 	later := before
-	if distant {
+	if distantLog {
 		later = 20
 	}
 	afterFirst := sync.OnceFunc(func() { debug.SetGCPercent(later) })
