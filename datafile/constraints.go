@@ -92,18 +92,18 @@ func (r *rules) newExpression(f *schema.Field) *expression {
 	if isGenerated(f) {
 		e.sql = fmt.Sprint(f.Metadata[generationKey])
 	}
-	e.err = r.compile(e, r.table.schema.Fields[indexOf(r.table.schema.Fields, f.Name)].Type)
+	e.err = r.compile(e, r.table.schema.Fields[indexOf(r.table.schema.Fields, f.Name)])
 	return e
 }
 
-// compile prepares an expression for a column of the declared type.
-func (r *rules) compile(e *expression, declared schema.Type) error {
+// compile prepares an expression for a column, given the column's field in the schema.
+func (r *rules) compile(e *expression, declared *schema.Field) error {
 	parsed, err := r.parse(e.sql)
 	if err != nil {
 		return err
 	}
 	e.readsClock = predicate.ReadsClock(parsed)
-	bound, err := predicate.BindValue(&predicate.Cast{X: parsed, To: declared}, r.table.schema, r.env)
+	bound, err := predicate.BindValue(&predicate.Cast{X: parsed, To: declared.Type}, r.table.schema, r.env)
 	if err != nil {
 		return err
 	}
@@ -117,10 +117,10 @@ func (r *rules) compile(e *expression, declared schema.Type) error {
 }
 
 // isExact reports whether a column that was computed from an expression certainly equals it. A cast to another type may
-// lose something, and another generated column may be computed later.
-func (r *rules) isExact(parsed predicate.Expr, declared schema.Type) bool {
+// lose something, a value of char(n) is padded when it is read, and another generated column may be computed later.
+func (r *rules) isExact(parsed predicate.Expr, declared *schema.Field) bool {
 	bound, err := predicate.BindValue(parsed, r.table.schema, r.env)
-	if err != nil || bound.Type() != declared || !predicate.Comparable(declared) {
+	if err != nil || bound.Type() != declared.Type || !predicate.Comparable(declared.Type) || declared.Char > 0 {
 		return false
 	}
 	fields := r.table.schema.Fields
