@@ -67,6 +67,9 @@ func (b *binder) add(a predicate.Assignment) error {
 	if err := predicate.CheckQuotes(a.Value, b.table); err != nil {
 		return err
 	}
+	if err := checkOneRow(a.Value); err != nil {
+		return err
+	}
 	e := a.Value
 	if len(c.Path) == 1 && b.isDefault(e) {
 		if e, err = defaultOf(c.Field); err != nil {
@@ -126,6 +129,31 @@ func (b *binder) newTarget(c *schema.Column) (*target, error) {
 		siblings = &t.fields
 	}
 	return t, nil
+}
+
+// Package predicate rejects aggregates and window functions as it would in a WHERE clause, with these classes of Spark.
+const (
+	aggregateInFilter = "INVALID_WHERE_CONDITION"
+	windowInFilter    = "_LEGACY_ERROR_TEMP_1034"
+)
+
+// checkOneRow refuses aggregates and other functions that don't turn one row into one value.
+func checkOneRow(e predicate.Expr) error {
+	if call, ok := e.(*predicate.Call); ok {
+		if fn, known := predicate.Lookup(call.Name); known && fn.Rejected != "" {
+			class := fn.Rejected
+			if class == aggregateInFilter {
+				class = "UNSUPPORTED_EXPR_FOR_OPERATOR"
+			}
+			return refusal(class, "an update computes one value from each row, so it can't use %s", call)
+		}
+	}
+	for _, child := range e.Children() {
+		if err := checkOneRow(child); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // isDefault reports whether a value is the word DEFAULT. As in Spark, a column of that name takes precedence.

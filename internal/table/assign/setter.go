@@ -2,6 +2,7 @@ package assign
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -38,6 +39,9 @@ func (s *Setter) Prepare(table *schema.Table, env predicate.Env) error {
 	}
 	env.Now = s.now
 	list, err := predicate.ParseAssignments(s.sql, s.args, table)
+	if syntax, ok := errors.AsType[*predicate.SyntaxError](err); ok && syntax.Class == windowInFilter {
+		syntax.Message = "an update computes one value from each row, so it can't use a window function"
+	}
 	if err != nil {
 		return errtext.Errorf("the assignments: %w", err)
 	}

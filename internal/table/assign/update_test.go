@@ -106,6 +106,9 @@ func TestRefusalsNeedNoRow(t *testing.T) {
 		"id = ?":                       "the number of values is 0",
 		"id = pow(id, 2)":              "last digits",
 		"s = uuid()":                   "can't evaluate uuid()",
+		"id = 1 + sum(id)":             "from each row, so it can't use sum(id)",
+		"id = explode(array(1))":       "from each row, so it can't use explode",
+		"id = rank() OVER ()":          "from each row, so it can't use a window function",
 		"_metadata.file_name = 'name'": "_metadata",
 	} {
 		_, err := table.UpdateExpr(t.Context(), "false", deltaskip.Assign(set))
@@ -172,6 +175,31 @@ func TestRetryFollowsTheSchema(t *testing.T) {
 	must(rival.RenameColumn(ctx, "d", "e"))
 	must(table.UpdateExpr(ctx, "true", deltaskip.Assign("b = b + e")))
 	expectRows(t, table, 1, "b = 8")
+}
+
+func TestRerunOfTransactionFollowsTheSchema(t *testing.T) {
+	ctx := t.Context()
+	mapped := map[string]string{"delta.columnMapping.mode": "name"}
+	table, rival := newTable(t, "a:int,b:int,c:int", mapped, `{"a":1,"b":2,"c":3}`)
+	must(rival.RenameColumn(ctx, "c", "d")) // the Table hasn't seen this name yet
+	interfere := sync.OnceFunc(func() {
+		must(rival.DropColumns(ctx, "a"))
+		must(rival.UpdateExpr(ctx, "true", deltaskip.Assign("d = 30")))
+	})
+	must(table.Transact(ctx, func(tx *deltaskip.Tx) error {
+		defer interfere()
+		_, err := tx.UpdateExpr(ctx, "true", deltaskip.Assign("b = b + d"))
+		return err
+	}))
+	expectRows(t, table, 1, "b = 32 AND d = 30")
+
+	// Beside a transaction, an update runs as one, too.
+	must(rival.RenameColumn(ctx, "d", "e"))
+	must(table.Transact(ctx, func(*deltaskip.Tx) error {
+		_, err := table.UpdateExpr(ctx, "true", deltaskip.Assign("b = b + e"))
+		return err
+	}))
+	expectRows(t, table, 1, "b = 62")
 }
 
 // Invariant 4.
