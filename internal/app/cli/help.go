@@ -24,6 +24,7 @@ var groups = []struct {
 	{"Read and write rows, as Parquet, Arrow, JSON lines or CSV", []string{
 		"read, changes: Print rows, or what commits changed",
 		"append, upsert: Add rows, or replace them by key",
+		"update: Set columns to values or SQL expressions",
 		"overwrite, delete: Replace or delete rows, after confirmation",
 	}},
 	{"Look at a table", []string{

@@ -70,3 +70,28 @@ func TestUpdateByExpressions(t *testing.T) {
 		"Update 1 of 3 rows?", "Nothing was updated", "Update 2 of 4 rows?", "updated 2 rows")
 	s.has("id,name,n,note 0,di,6,x 1,z,5,ann 2,z,2,bo 3,cy,0,x")
 }
+
+func TestAssignmentsThatAreValidByAccident(t *testing.T) {
+	s := newSandbox(t, map[string]string{"a.csv": "id,paid,phone,at\n1,false,x,2026-01-01T00:00:00Z\n"})
+	s.run("append t a.csv --create", exitDone)
+	for set, says := range map[string]string{
+		"at=2026-01-31":                        "the column is a timestamp",
+		"phone=+49-30-1234":                    "the column is a string",
+		"paid = true AND id = 2":               "put commas",
+		"paid = true AND id = 2 AND phone = 3": "put commas",
+		"id = NULL AND paid = true":            "put commas",
+		"id = 2 AND paid = true":               "put commas",
+	} {
+		s.run("update t --yes --where true --set-expr '"+set+"'", exitUsage, says, "--verbatim")
+	}
+	s.has("id,paid,phone,at 1,false,x,2026-01-01T00:00:00Z")
+
+	s.run("update t --yes --where true --set-expr 'paid = NOT paid AND id = 1, at = timestamp_seconds(1)'", exitDone)
+	s.has("id,paid,phone,at 1,true,x,1970-01-01T00:00:01Z")
+	s.run("update t --yes --where true --set-expr 'paid = true AND id = 2, at = 2' --verbatim", exitDone)
+	s.has("id,paid,phone,at 1,false,x,1970-01-01T00:00:02Z")
+}
+
+func TestOverviewDescribesUpdate(t *testing.T) {
+	newSandbox(t, nil).run("--help", exitDone, "Set columns to values or SQL expressions")
+}

@@ -75,25 +75,25 @@ func setsAnother(text string, table *schema.Table) bool {
 
 func isColumn(text string, table *schema.Table) bool { return base.ColumnNamed(text, table) != nil }
 
-// checkAssignments refuses the values of --set-expr that may have the wrong quotes, or have lost them in a shell.
-func checkAssignments(sql string, table *schema.Table) error {
-	list, err := predicate.ParseAssignments(sql, nil, table)
+// checkAssignment refuses an assignment of --set-expr that is valid SQL by accident: it has the wrong quotes, has lost
+// them in a shell, or has AND instead of a comma.
+func checkAssignment(a predicate.Assignment, table *schema.Table) error {
+	c, err := table.Lookup(a.Column.Name...)
 	if err != nil {
-		return err
+		return nil // binding reports this, with suggestions
 	}
-	for _, a := range list {
-		c, err := table.Lookup(a.Column.Name...)
-		if err != nil {
-			return err
-		}
-		if c.Type.Kind == schema.String && hasOnlyNumbers(a.Value) { // 2026-01-31 would become '1994'
-			return base.Usagef("the new value of %s is a number, and the column is a string: put the text in single "+
-				"quotes, and the whole of --set-expr in double quotes; to store the number, add --verbatim", c)
-		}
-		if l := quotedNameIn(a.Value, table); l != nil {
-			return base.Usagef("the new value of %s: %s is a text: for the column, write %s; for the text, add "+
-				"--verbatim", c, l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
-		}
+	// 2026-01-31 would become '1994', or 1994 seconds after 1970 began.
+	if (c.Type.Kind == schema.String || c.Type.Kind == schema.Timestamp) && hasOnlyNumbers(a.Value) {
+		return base.Usagef("the new value of %s is a number, and the column is a %s: put the text in single "+
+			"quotes, and the whole of --set-expr in double quotes; to store the number, add --verbatim", c, c.Type)
+	}
+	if hidesAssignment(a.Value) {
+		return base.Usagef("the new value of %s is one condition with AND: to set several columns, put commas "+
+			"between them; for the condition, add --verbatim", c)
+	}
+	if l := quotedNameIn(a.Value, table); l != nil {
+		return base.Usagef("the new value of %s: %s is a text: for the column, write %s; for the text, add "+
+			"--verbatim", c, l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
 	}
 	return nil
 }
@@ -105,8 +105,25 @@ func hasOnlyNumbers(e predicate.Expr) bool {
 		return e.Type().Kind >= schema.Byte && e.Type().Kind <= schema.Decimal
 	case *predicate.Arith:
 		return hasOnlyNumbers(e.L) && hasOnlyNumbers(e.R)
+	case *predicate.Call: // a sign, as in the telephone number +49-30-1234
+		return (e.Name == "positive" || e.Name == "negative") && len(e.Args) == 1 && hasOnlyNumbers(e.Args[0])
 	}
 	return false
+}
+
+// hidesAssignment reports whether a value has the form of "true AND n = 2": a constant, AND, and an assignment.
+func hidesAssignment(e predicate.Expr) bool {
+	and, ok := e.(*predicate.And)
+	if !ok {
+		return false
+	}
+	_, isConstant := and.Args[0].(*predicate.Literal)
+	next, isComparison := and.Args[1].(*predicate.Compare)
+	if !isConstant || !isComparison || next.Op != predicate.EQ {
+		return false
+	}
+	_, isColumn := next.L.(*predicate.Column)
+	return isColumn
 }
 
 // quotedNameIn returns a text with the name of a column, if an expression or a condition in it uses no column.

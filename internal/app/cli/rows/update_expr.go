@@ -33,6 +33,9 @@ func (u *updating) checkExpressions() error {
 	if err != nil {
 		return err
 	}
+	if err := u.checkMistakes(table); err != nil {
+		return err
+	}
 	zone, err := u.Location()
 	if err != nil {
 		return err
@@ -51,10 +54,21 @@ func (u *updating) checkExpressions() error {
 			return base.Usagef("column %s gets two values: give one", schema.QuoteName(name))
 		}
 	}
-	if u.verbatim {
-		return nil
+	return nil
+}
+
+// checkMistakes runs before the assignments are bound, because its advice is better than an error about types.
+func (u *updating) checkMistakes(table *schema.Table) error {
+	list, err := predicate.ParseAssignments(u.assignments(), nil, table)
+	if err != nil || u.verbatim {
+		return nil // binding reports a syntax error
 	}
-	return checkAssignments(u.assignments(), table)
+	for _, a := range list {
+		if err := checkAssignment(a, table); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // newSetter returns the setter for one run. Each run has its own current time, because a user may answer late.
