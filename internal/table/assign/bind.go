@@ -235,6 +235,11 @@ func checkExact(e predicate.Expr, isCompared bool) error {
 		if e.Fn != nil && e.Fn.Inexact && !isCompared {
 			return fmt.Errorf("engines differ in the last digits of %s: %s", predicate.Text(e), advice)
 		}
+	case *predicate.Cast:
+		if from := e.X.Type(); from.Kind == schema.Interval && e.To.Kind >= schema.Byte && e.To.Kind <= schema.Decimal {
+			return fmt.Errorf("this engine can't cast %s to %s: for the days between two dates, use datediff; "+
+				"otherwise compute the value in a program", from, e.To)
+		}
 	case *predicate.Compare, *predicate.IsNull:
 		comparesOperands = true
 	}

@@ -109,6 +109,7 @@ func TestRefusalsNeedNoRow(t *testing.T) {
 		"id = 1 + sum(id)":             "from each row, so it can't use sum(id)",
 		"id = explode(array(1))":       "from each row, so it can't use explode",
 		"id = rank() OVER ()":          "from each row, so it can't use a window function",
+		"id = day - DATE '2026-01-01'": "use datediff",
 		"_metadata.file_name = 'name'": "_metadata",
 	} {
 		_, err := table.UpdateExpr(t.Context(), "false", deltaskip.Assign(set))
