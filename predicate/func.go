@@ -36,6 +36,9 @@ func register(functions []Function, aliases map[string]string) {
 		if f.Eval != nil {
 			f.Eval = bounded(f.Eval)
 		}
+		if f.named {
+			f.Eval = f.inNamedZones(f.Eval)
+		}
 		registry[f.Name] = f
 	}
 	for alias, name := range aliases {

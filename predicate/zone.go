@@ -173,18 +173,27 @@ func (f *Function) readsZone(args []Value, result schema.Type) bool {
 		slices.ContainsFunc(args, func(a Value) bool { return a.Type.Kind == schema.Timestamp }))
 }
 
-// disputedZones returns the time zones that the arguments name, and for which time zone databases disagree.
-func (f *Function) disputedZones(args []Value) (zones []*time.Location) {
-	for _, a := range args {
-		if !f.named || a.Null || a.Type.Kind != schema.String {
-			continue
+// inNamedZones returns an Eval that refuses the times for which databases disagree about a zone that an argument names.
+func (f *Function) inNamedZones(eval evalFunc) evalFunc {
+	return func(env *Env, args []Value, result schema.Type) (Value, error) {
+		v, err := eval(env, args, result)
+		for i := 0; i < len(args) && err == nil; i++ {
+			if args[i].Null || args[i].Type.Kind != schema.String {
+				continue
+			}
+			zone, ok, _ := parseZone(args[i].S) // eval has reported the error
+			if ok && civil.Disputed(zone) && f.hasOldTimes(v, args, zone) {
+				return Value{}, errUnknownZone
+			}
 		}
-		zone, ok, _ := parseZone(a.S) // evaluating the function reports the error
-		if ok && civil.Disputed(zone) {
-			zones = append(zones, zone)
-		}
+		return v, err
 	}
-	return zones
+}
+
+// hasOldTimes reports whether a result or an argument is a time at which databases disagree about a zone.
+func (f *Function) hasOldTimes(result Value, args []Value, zone *time.Location) bool {
+	old := func(v Value) bool { return f.ofOldTimes(v, zone) }
+	return old(result) || slices.ContainsFunc(args, old)
 }
 
 // ofOldTimes reports whether a value is a time at which databases disagree about a zone. Values of type long are times,
@@ -204,7 +213,7 @@ func (f *Function) ofOldTimes(v Value, zone *time.Location) bool {
 
 // between evaluates a function whose arguments have exact values. The result is between lo and hi.
 func (f *Function) between(env *Env, args []Value, result schema.Type) (lo, hi Value, err error) {
-	if !f.Zoned && !f.named && !f.clock {
+	if !f.Zoned && !f.clock {
 		lo, err = f.Eval(env, args, result)
 		return lo, lo, err
 	}
@@ -219,19 +228,13 @@ func (f *Function) between(env *Env, args []Value, result schema.Type) (lo, hi V
 	}
 	zone := env.session()
 	reads := f.readsZone(args, result)
-	named := f.disputedZones(args)
 	if !reads || zone != nil && zone != civil.UnknownZone {
 		lo, err = f.Eval(env, args, result)
-		inDoubt := func(zone *time.Location) bool {
-			old := func(v Value) bool { return f.ofOldTimes(v, zone) }
-			return old(lo) || slices.ContainsFunc(args, old)
-		}
-		doubtful := reads && inDoubt(zone) || slices.ContainsFunc(named, inDoubt)
-		if err != nil || !doubtful {
+		if err != nil || !reads || !f.hasOldTimes(lo, args, zone) {
 			return lo, lo, err
 		}
 	}
-	if len(named) > 0 || f.offset == offsetScrambles {
+	if f.offset == offsetScrambles {
 		return Value{}, Value{}, errUnknownZone
 	}
 	return f.anyOffset(env, args, result)

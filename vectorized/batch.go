@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A [predicate.Batch] is one node, however many rows it has. Its arguments are the left sides of its comparisons. The
@@ -20,7 +19,9 @@ const batchCost = 100
 
 // planBatch plans whether a batch may be bit.
 func (c *compiler) planBatch(n *node, bit tri) int32 {
-	if slices.ContainsFunc(n.args, hasNoKernel) {
+	isData := func(column int) bool { return !c.columns[column].Partition }
+	shared := !slices.ContainsFunc(n.columns, isData) // files share the results for their partition values
+	if slices.ContainsFunc(n.args, hasNoKernel) || slices.ContainsFunc(n.args, isComputed) && (shared || bit == canNull) {
 		return c.planExpression(n, bit)
 	}
 	if bit == canNull {
@@ -35,12 +36,6 @@ func (c *compiler) planBatch(n *node, bit tri) int32 {
 	return c.place(fmt.Sprintf("batch %p %d", n, bit), func() planNode {
 		return planNode{kind: planBatch, expr: n, bit: bit, cost: batchCost * len(n.args)}
 	})
-}
-
-// hasNoKernel reports whether the bounds of a batch's operand need the scalar evaluator.
-func hasNoKernel(operand *node) bool {
-	_, column := operand.expr.(*predicate.Column)
-	return !column || operand.typ().Kind == schema.Boolean
 }
 
 // eachBoxOf is eachBox for a file. An operand that fails may have any value. That is no error yet, because the reads

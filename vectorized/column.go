@@ -15,8 +15,9 @@ import (
 // A column is what a run knows about one column of its batch. Kernels work on the entries. Without codes, these are
 // the files.
 type column struct {
-	*colstats.Encoded       // nil if the layout lacks the column
-	lower, upper      bound // see bounds
+	*colstats.Encoded          // nil if the layout lacks the column
+	lower, upper      bound    // see bounds
+	doubt             []uint64 // of a computed operand: the files whose facts only the scalar evaluator knows
 }
 
 // entry returns the entry of a file.

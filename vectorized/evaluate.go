@@ -45,11 +45,12 @@ type node struct {
 	inexact   bool                // Spark's result may be a slightly different double
 	total     bool                // never fails, and is NULL only if an argument is NULL
 
+	lanes *laneExpr // see lanesOf; never changes once it is set
+
 	// Only the compiler uses these. It may change them while a program runs.
 	triedStep   bool
-	step        *step     // see stepOf
-	comparisons int       // how many plan nodes compare the expression with constants
-	lanes       *laneExpr // see lanesOf
+	step        *step // see stepOf
+	comparisons int   // how many plan nodes compare the expression with constants
 }
 
 type when struct {

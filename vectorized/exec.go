@@ -44,6 +44,7 @@ type execution struct {
 	spare     [chunkWords]uint64  // temporary memory for the current leaf
 	registers []*register         // by plan node; nil until needed, because an index skips most nodes
 	encoded   []*colstats.Encoded // like columns
+	computed  map[*node]*column   // see operand
 	lanes     lanes.Evaluator
 	truths    []*chunkTruth // by laneExpr.slot; nil until needed
 	ev        evaluator
@@ -95,6 +96,7 @@ func (r *execution) start(p *Program, b *colstats.Batch) error {
 	}
 	clear(r.columns)
 	clear(r.encoded)
+	clear(r.computed)
 	for i, d := range p.layout.Demands {
 		e := b.Encoded(i)
 		if err := checkFacts(&e.Entries, d.Column, p.types[i], e.Len); err != nil {

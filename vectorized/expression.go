@@ -12,13 +12,13 @@ import (
 // This file evaluates the expressions that are neither steps nor searches. Package lanes computes 64 files at once,
 // and the scalar evaluator decides those about which it has doubts.
 
-// A laneExpr is a condition that is compiled for package lanes.
+// A laneExpr is an expression that is compiled for package lanes.
 type laneExpr struct {
 	root *lanes.Node
 	slot int // distinguishes those of a compiler
 }
 
-// lanesOf compiles a condition. It returns nil if lanes can't hold some part of it.
+// lanesOf compiles an expression. It returns nil if lanes can't hold some part of it.
 func (c *compiler) lanesOf(n *node) *laneExpr {
 	if n.lanes != nil {
 		return n.lanes

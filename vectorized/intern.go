@@ -94,6 +94,13 @@ func (c *compiler) share(draft *node, detail string) *node {
 		n.size += a.size
 	}
 	n.prepare()
+	if _, ok := n.expr.(*predicate.Batch); ok { // now, because a running program reads the lanes of its operands
+		for _, operand := range n.args {
+			if isComputed(operand) {
+				c.lanesOf(operand)
+			}
+		}
+	}
 	c.exprs[string(c.key)] = n // only now, because the compiler stays in use after a panic
 	return n
 }

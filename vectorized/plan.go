@@ -36,7 +36,7 @@ const (
 	planAnd
 	planOr
 	planStep  // an ask, evaluated by kernels
-	planBatch // a search in a batch of values whose operands are columns, by kernels
+	planBatch // a search in a batch of values, by kernels
 	planExpr  // any other expression, evaluated on columns
 )
 

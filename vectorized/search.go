@@ -56,7 +56,7 @@ func (s *search) reset(r *execution, n *planNode, chosen strategy) {
 	s.terms = grow(s.terms, len(s.batch.args))
 	for i, a := range s.batch.args {
 		t := &s.terms[i]
-		t.reset(r, &s.index.Terms[i], &r.columns[a.column], n.bit)
+		t.reset(r, &s.index.Terms[i], r.operand(a), n.bit)
 		t.nan = r.passesByNaN(s.batch, a)
 		if chosen.has(byCodes) && r.sharesRanges(s.batch, a) {
 			t.rangeEntries(s.index, i)
@@ -69,7 +69,7 @@ func (s *search) reset(r *execution, n *planNode, chosen strategy) {
 
 // passesByNaN reports whether some file may have a NaN in an operand, and NaN passes each comparison of that operand.
 func (r *execution) passesByNaN(batch, operand *node) bool {
-	return isFloat(operand.typ()) && r.columns[operand.column].Entries.MayNaN != nil && admitsNaN(batch, operand)
+	return isFloat(operand.typ()) && r.operand(operand).Entries.MayNaN != nil && admitsNaN(batch, operand)
 }
 
 func (t *searchTerm) reset(r *execution, term *boxes.Term, c *column, bit tri) {
@@ -150,7 +150,9 @@ func (t *searchTerm) wideRange(entry int) boxes.Range {
 func (r *execution) search(n *planNode, s *search, dst, todo []uint64, lo, hi int) {
 	if n.bit == canFalse {
 		for w, files := range todo {
-			dst[w] = (dst[w] | files) &^ r.covered(s, lo+64*w, files)
+			first := lo + 64*w
+			doubt := s.doubtful(first, files)
+			dst[w] = (dst[w]|files)&^(r.covered(s, first, files)|doubt) | r.askEach(n, first, doubt)
 		}
 		return
 	}
@@ -180,9 +182,13 @@ func (r *execution) matching(n *planNode, s *search, first int, files uint64) ui
 	if open == 0 {
 		return yes
 	}
-	left, nan := r.narrowAll(s, first, open)
-	yes |= r.withinRanges(s, left)
-	for i := range bitset.EachBit(nan) {
+	left, others := r.narrowAll(s, first, open)
+	return yes | r.withinRanges(s, left) | r.askEach(n, first, others)
+}
+
+// askEach asks the scalar evaluator about some of the 64 files from first on.
+func (r *execution) askEach(n *planNode, first int, files uint64) (yes uint64) {
+	for i := range bitset.EachBit(files) {
 		yes |= b2u(r.ask(n, first+i)) << i
 	}
 	return yes
@@ -214,16 +220,16 @@ func (r *execution) covered(s *search, first int, files uint64) uint64 {
 }
 
 // narrowAll calls narrow for each term. It returns the files that have values in all, and apart from them the files
-// whose values aren't one range because of NaN.
-func (r *execution) narrowAll(s *search, first int, files uint64) (left, nan uint64) {
-	left = files
+// whose values aren't one range because of NaN, or are doubtful.
+func (r *execution) narrowAll(s *search, first int, files uint64) (left, others uint64) {
+	left, others = files, s.doubtful(first, files)
 	for i := range s.terms {
 		if t := &s.terms[i]; t.nan {
-			nan |= t.column.marked(t.column.Entries.MayNaN, first, files)
+			others |= t.column.marked(t.column.Entries.MayNaN, first, files)
 		}
 		left = r.narrow(s, i, first, left)
 	}
-	return left &^ nan, nan
+	return left &^ others, others
 }
 
 // narrow finds the values that pass a term, for some of the 64 files from first on: see rangesOf. It returns the files

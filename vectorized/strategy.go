@@ -105,8 +105,9 @@ func (r *execution) choose(n *planNode) (s strategy) {
 	case planBatch:
 		s = bySearch
 		operands := n.expr.args
+		isNoColumn := func(operand *node) bool { return isComputed(operand) || hasNoKernel(operand) }
 		shared := func(operand *node) bool { return r.sharesRanges(n.expr, operand) }
-		if n.bit != canTrue || slices.ContainsFunc(operands, hasNoKernel) || !slices.ContainsFunc(operands, shared) {
+		if n.bit != canTrue || slices.ContainsFunc(operands, isNoColumn) || !slices.ContainsFunc(operands, shared) {
 			break
 		}
 		s |= byCodes

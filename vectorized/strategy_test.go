@@ -2,10 +2,13 @@ package vectorized
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
@@ -128,6 +131,7 @@ func TestForcedStrategiesEqualTheReference(t *testing.T) {
 		{byColumns | byCache, functions},
 		{byColumns | byCodes, functions},
 		{bySearch, searches},
+		{byBoxes, []reads{{"p = ? AND coalesce( l , l2 ) = ?", 300}, {"coalesce( d , d2 ) = ?", 100}}},
 		{bySearch | byCodes, searches},
 		{bySearch | byCodes | byJoin, searches},
 		{byBoxes, []reads{{"l = ? AND i <> ?", 100}, {"p = ? AND s <> ? AND d > ?", 100}}},
@@ -225,5 +229,30 @@ func TestPruneIsHastyWhileAColumnIsPending(t *testing.T) {
 		if got := p.Prune()(b); !slices.Equal(got, want) {
 			t.Errorf("%s keeps %x, want %x", sql, got, want)
 		}
+	}
+}
+
+// While another column is pending, lanes exclude files, but keep those about which they have doubts.
+func TestPruneUsesTheColumnsThatWereRead(t *testing.T) {
+	p := mustCompile(t, Options{}, "l + l2 > 0 AND i + i2 > 0")
+	const smallest = math.MinInt64
+	var arrays []arrow.Array
+	for _, d := range p.layout.Demands {
+		values := map[string][]int64{"l": {1, -5, smallest}, "l2": {1, 1, smallest}, "i": {1, 1, 1}, "i2": {-2, -2, -2}}
+		var column []predicate.Value
+		for _, v := range values[d.Column.Path[0]] {
+			column = append(column, predicate.Value{Type: d.Column.Type, I: v})
+		}
+		arrays = append(arrays, makeArray(d.Column.Type, column, 0))
+	}
+	b, err := colstats.BatchFromValues(p.layout, 3, arrays)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Release()
+	b.Encoded(slices.IndexFunc(p.layout.Demands, func(d colstats.Demand) bool { return d.Column == testColumn("i") })).
+		Pending = true
+	if got := p.Prune()(b); !slices.Equal(got, []uint64{0b101}) {
+		t.Errorf("the files %b are kept", got)
 	}
 }

@@ -194,6 +194,7 @@ func (s *Scratch) put() {
 	s.run.cheapOnly = false
 	clear(s.run.columns)
 	clear(s.run.encoded)
+	clear(s.run.computed)
 	s.run.lanes.Forget()
 	scratches.Put(s)
 }

@@ -23,7 +23,7 @@ type function struct {
 	// spread means that single values may give a range, because the time zone is unknown.
 	spread  bool
 	kernels [2]kernel // by side; nil if the loop does all
-	// direct is the Eval of a call that depends only on its arguments; otherwise nil.
+	// direct is the Eval of a call, unless that may depend on the clock or on an uncertain offset of the session's zone.
 	direct func(*predicate.Env, []predicate.Value, schema.Type) (predicate.Value, error)
 
 	rule rule // for ranges; nil if nothing is known
@@ -54,7 +54,7 @@ func (b *Builder) function(n *Node, env *predicate.Env, ranges Ranges) *function
 	switch e := n.source.(type) {
 	case *predicate.Call:
 		f.nullIn, f.inexact, zoned = e.Fn.NullIn, e.Fn.Inexact, e.Fn.Zoned
-		if !readsZones(e) {
+		if len(e.Args) > 0 && (!zoned || civil.KnownSince(env.Zone) == math.MinInt64) {
 			f.direct = e.Fn.Eval
 		}
 	case *predicate.Arith:

@@ -95,10 +95,6 @@ func (l *loop) eval(f *function, of side) (_ predicate.Value, ok bool) {
 	return lo, err == nil && (f.spread || lo.Compare(hi) == 0)
 }
 
-// readsZones reports whether the result of a call may depend on a time zone or on the clock. Only
-// [predicate.Between] knows when these are uncertain. A function that names a zone returns a time.
-func readsZones(e *predicate.Call) bool { return e.Fn.Zoned || isTime(e.Typ.Kind) }
-
 func (l *loop) formula(f *function) *formula {
 	if known := l.formulas[f]; known != nil {
 		return known

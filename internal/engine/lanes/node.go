@@ -3,7 +3,10 @@ package lanes
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow/array"
+
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -150,6 +153,30 @@ func (ev *Evaluator) Files(root *Node, columns []*colstats.Encoded, first, n int
 	t := ev.start(root, span{first, n}, need).truth()
 	sure := need &^ t.Doubt
 	return Truth{Yes: t.Yes & sure, No: t.No & sure, Null: t.Null & sure, Doubt: t.Doubt & need}
+}
+
+// Flags say what else is known about the values of an expression in each lane.
+type Flags struct {
+	Null    uint64 // they may be NULL
+	Empty   uint64 // there are no others
+	NaN     uint64 // they may be NaN
+	Bounded uint64 // the others are between the bounds
+	Doubt   uint64 // the scalar evaluator must decide. The other flags claim nothing
+}
+
+// AppendBounds is like Files, for an expression of any type and all n files. It appends their bounds to two builders of
+// that type, which must have room. It appends NULL where there are none.
+func (ev *Evaluator) AppendBounds(lo, hi array.Builder, root *Node, columns []*colstats.Encoded, first, n int) Flags {
+	ev.columns, ev.rows = columns, nil
+	all := bitset.Low(n)
+	s := ev.start(root, span{first, n}, all)
+	bounded := s.bounded(all)
+	store(lo, &bounds{lo: s.lo, empty: ^bounded}, 0, n)
+	store(hi, &bounds{lo: s.hi, empty: ^bounded}, 0, n)
+	return Flags{
+		Null: s.null | s.doubt, Empty: all & s.empty &^ s.doubt, NaN: s.nan & bounded, Bounded: bounded,
+		Doubt: all & s.doubt,
+	}
 }
 
 // Forget drops all references to the batches that were evaluated, so that an idle evaluator keeps none alive.
