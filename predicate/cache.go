@@ -13,7 +13,7 @@ type cache[T any] struct {
 	known atomic.Pointer[map[string]T]
 }
 
-const maxCached = 64
+const maxCached = 256
 
 func (c *cache[T]) get(text string) (T, error) {
 	var known map[string]T

@@ -1,7 +1,6 @@
 package lanes
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -61,26 +60,16 @@ func (a Truth) or(b Truth) Truth { return a.not().and(b.not()).not() }
 
 // constant returns the bounds of a value.
 func constant(v predicate.Value) *bounds {
-	b := new(buffer)
-	b.reset(formOf(v.Type))
-	s := &bounds{lo: &b.vector, hi: &b.vector}
-	if v.Null {
-		s.null, s.empty = allLanes, allLanes
-		return s
-	}
-	for i := range width {
-		s.doubt |= b2u(!b.set(i, &v)) << i
-	}
-	b.ascii = sqltext.IsASCII(v.S)
-	return s
+	r := new(register)
+	r.setConstant(&v, &v)
+	return &r.bounds
 }
 
 // constantBetween returns the bounds of a value of which only a range is known.
 func constantBetween(lo, hi predicate.Value) *bounds {
-	s, upper := constant(lo), constant(hi)
-	s.hi = upper.hi
-	s.doubt |= upper.doubt
-	return s
+	r := new(register)
+	r.setConstant(&lo, &hi)
+	return &r.bounds
 }
 
 // A register has the result of a node, and the memory for it.
@@ -88,14 +77,36 @@ type register struct {
 	bounds
 	lower, upper buffer
 	operands     operands // of a function
+	node         *Node    // whose result it has
 	step         uint64   // the Evaluator.step for which the result is valid
 	known        uint64   // the lanes for which it is valid
+}
+
+func (r *register) forget() {
+	r.node = nil
+	r.lower.forget()
+	r.upper.forget()
 }
 
 // clear makes the result exact, and empty in all lanes.
 func (r *register) clear(f form) {
 	r.lower.reset(f)
 	r.bounds = bounds{lo: &r.lower.vector, hi: &r.lower.vector, empty: allLanes}
+}
+
+// setConstant puts a range into all lanes. It is one value if both pointers are equal.
+func (r *register) setConstant(lo, hi *predicate.Value) {
+	r.clear(formOf(lo.Type))
+	if lo.Null {
+		r.null = allLanes
+		return
+	}
+	r.empty = 0
+	r.doubt = r.lower.fill(lo)
+	if lo != hi {
+		r.separate()
+		r.doubt |= r.upper.fill(hi)
+	}
 }
 
 // separate gives the upper bounds memory of their own, so that they can differ from the lower ones.
@@ -129,6 +140,16 @@ func (r *register) include(s *bounds, some uint64) {
 	r.empty &^= some
 	r.nan |= s.nan & some
 	r.loose |= s.loose & some
+}
+
+// loosen says that nothing is known about the values in some lanes. Those in null may also be NULL.
+func (r *register) loosen(some, null uint64) {
+	r.loose |= some
+	r.empty &^= some
+	r.null = r.null&^some | null&some
+	if r.lower.form == floatForm {
+		r.nan |= some
+	}
 }
 
 // setTruth sets the result of a condition for the lanes in need.

@@ -33,5 +33,6 @@
 //  2. For a file that isn't doubtful, the scalar evaluator of package vectorized has the same possible results.
 //  3. Usual values aren't doubtful.
 //  4. If all lanes are doubtful, this package adds little to the time of the scalar evaluator.
-//  5. Kernels allocate only memory that later evaluations reuse, and a register holds a few megabytes at most.
+//  5. Kernels allocate only memory that later evaluations reuse, and an evaluator holds a few megabytes of strings
+//     at most.
 package lanes

@@ -40,14 +40,11 @@ const (
 	upper
 )
 
-func (b *Builder) function(n *Node, env *predicate.Env, ranges Ranges) *function {
+func newFunction(n *Node, env *predicate.Env, ranges Ranges) *function {
 	f := &function{Node: n, Ranges: ranges, env: env, form: formOf(n.typ), nullIn: true}
 	for i, a := range n.args {
 		if _, ok := a.source.(*predicate.Literal); !ok {
 			f.varying = append(f.varying, i)
-		}
-		if a.value == nil && a.typ.Kind == schema.Boolean && !ranges.Blind {
-			n.args[i] = b.tight(a)
 		}
 	}
 	zoned := false
@@ -74,13 +71,6 @@ func (b *Builder) function(n *Node, env *predicate.Env, ranges Ranges) *function
 		f.prepareRanges()
 	}
 	return f
-}
-
-// tight returns a node with the values of a boolean one, which has bounds even where nothing is known.
-func (b *Builder) tight(a *Node) *Node {
-	n := b.node(a.source, nil)
-	n.run = func(ev *Evaluator, r *register, need uint64) { r.setTruth(ev.eval(a, need).truth(), need) }
-	return n
 }
 
 // operands are the arguments of a function in one evaluation, and what holds for all of them.
@@ -171,10 +161,15 @@ func (f *function) compute(c *call, out *buffer, of side, some uint64) (null, do
 		return 0, 0
 	}
 	out.reset(f.form)
+	if c.textBytes > maxTextBytes && f.form == textForm {
+		return 0, some
+	}
 	c.out, c.need, c.null, c.overflow = out, some, 0, 0
 	declined := some
 	if k := f.kernels[of]; k != nil {
+		before := len(out.arena)
 		declined = f.runKernel(k, c) & some
+		c.textBytes += max(len(out.arena)-before, 0)
 	}
 	null = c.null & some &^ declined
 	if declined != 0 {

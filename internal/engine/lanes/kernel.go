@@ -28,6 +28,8 @@ type call struct {
 	// overflow has the lanes whose exact result is too large for its type.
 	overflow uint64
 
+	textBytes int // of all results for the current lanes: see maxTextBytes
+
 	loop *loop
 	like sqltext.Like // memory for a pattern that varies
 }

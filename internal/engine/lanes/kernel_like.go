@@ -17,7 +17,7 @@ func (f *function) like(e *predicate.Like) kernel {
 	case !isConstant:
 		return validOnly(func(c *call) uint64 { return c.likeEach(e.Escape) })
 	case e.Fold:
-		folded := lowerCase.append([]byte{}, f.args[1].value.lo, 0)
+		folded := lowerCase.append([]byte{}, constant(pattern).lo, 0)
 		if folded == nil {
 			return nil
 		}

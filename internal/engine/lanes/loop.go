@@ -53,6 +53,7 @@ func (l *loop) run(f *function, c *call, of side) (doubt uint64) {
 			}
 		}
 		v, ok := l.eval(f, of)
+		c.textBytes += len(v.S)
 		if ok && v.Null {
 			c.null |= 1 << i
 		}

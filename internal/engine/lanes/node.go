@@ -3,24 +3,18 @@ package lanes
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow/array"
-
-	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
-	"github.com/deltaskip/deltaskip/internal/base/cell"
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A Node is a compiled expression. It is immutable. Equal subexpressions may share a node, and are then computed once.
 type Node struct {
-	id     int // of its register
-	typ    schema.Type
-	source predicate.Expr
-	args   []*Node
-	opaque bool    // some part can't be evaluated, and may differ from one evaluation to the next
-	value  *bounds // of a constant, which has no run
+	id       int // of its register
+	typ      schema.Type
+	source   predicate.Expr
+	args     []*Node
+	opaque   bool // some part can't be evaluated, and may differ from one evaluation to the next
+	constant bool // its register stays valid for other lanes
 	// run computes the lanes in need. It evaluates the arguments, too.
 	run func(ev *Evaluator, r *register, need uint64)
 }
@@ -57,8 +51,7 @@ func (b *Builder) Column(e *predicate.Column, slot int) *Node {
 func (b *Builder) Opaque(e *predicate.Opaque, strict []*Node) *Node {
 	n := b.node(e, strict)
 	if lo, hi, ok := e.Range(); ok {
-		n.value = constantBetween(lo, hi)
-		return n
+		return n.withConstant(&lo, &hi)
 	}
 	n.opaque = true
 	f := formOf(n.typ)
@@ -80,6 +73,10 @@ func (b *Builder) Add(e predicate.Expr, env *predicate.Env, args []*Node, ranges
 	if slices.Contains(args, nil) {
 		return nil
 	}
+	switch e.(type) {
+	case *predicate.Call, *predicate.Cast:
+		args = b.tighten(args)
+	}
 	n := b.node(e, args)
 	if _, ok := e.(*predicate.IsNull); ok { // its argument may have any type
 		n.run = n.isNull
@@ -91,8 +88,7 @@ func (b *Builder) Add(e predicate.Expr, env *predicate.Env, args []*Node, ranges
 	}
 	switch e := e.(type) {
 	case *predicate.Literal:
-		n.value = constant(e.Value)
-		return n
+		return n.withConstant(&e.Value, &e.Value)
 	case *predicate.Not:
 		n.run = n.not
 	case *predicate.And:
@@ -107,14 +103,33 @@ func (b *Builder) Add(e predicate.Expr, env *predicate.Env, args []*Node, ranges
 		n.run = membership(n, e)
 	case *predicate.Call:
 		if e.Fn != nil && e.Fn.Eval != nil {
-			n.run = b.function(n, env, ranges).run
+			n.run = newFunction(n, env, ranges).run
 		}
 	case *predicate.Arith, *predicate.Cast, *predicate.Like:
-		n.run = b.function(n, env, ranges).run
+		n.run = newFunction(n, env, ranges).run
 	}
 	if n.run == nil {
 		return nil
 	}
+	return n
+}
+
+// tighten returns the arguments of a function, in which booleans have bounds even where nothing is known about them.
+func (b *Builder) tighten(args []*Node) []*Node {
+	args = slices.Clone(args)
+	for i, a := range args {
+		if a.typ.Kind == schema.Boolean && !a.constant {
+			args[i] = b.node(a.source, []*Node{a})
+			args[i].run = func(ev *Evaluator, r *register, need uint64) { r.setTruth(ev.eval(a, need).truth(), need) }
+		}
+	}
+	return args
+}
+
+// withConstant makes n a constant. Its lanes are in a register, because a program may have a million constants.
+func (n *Node) withConstant(lo, hi *predicate.Value) *Node {
+	n.constant = true
+	n.run = func(_ *Evaluator, r *register, _ uint64) { r.setConstant(lo, hi) }
 	return n
 }
 
@@ -125,107 +140,4 @@ func (n *Node) literal() (predicate.Value, bool) {
 		return predicate.Value{}, false
 	}
 	return l.Value, !l.Value.Null
-}
-
-// An Evaluator has the memory for evaluations. The zero value is ready to use, and serves any node. It must not be used
-// by two evaluations at the same time.
-type Evaluator struct {
-	columns []*colstats.Encoded // of files
-	rows    *cell.Row           // instead of columns
-	at      span
-
-	step      uint64 // counts the evaluations, so that registers need no clearing
-	registers []*register
-
-	// Temporary memory of functions. A function uses it only after it has evaluated its arguments.
-	call  call
-	spare buffer
-	loop  loop
-}
-
-// A span is up to 64 consecutive files or rows. first is a multiple of 64.
-type span struct{ first, n int }
-
-// Files evaluates a condition for those of n files from first on that are in need. first must be a multiple of 64, and
-// n at most 64. The result has no other lanes.
-func (ev *Evaluator) Files(root *Node, columns []*colstats.Encoded, first, n int, need uint64) Truth {
-	ev.columns, ev.rows = columns, nil
-	t := ev.start(root, span{first, n}, need).truth()
-	sure := need &^ t.Doubt
-	return Truth{Yes: t.Yes & sure, No: t.No & sure, Null: t.Null & sure, Doubt: t.Doubt & need}
-}
-
-// Flags say what else is known about the values of an expression in each lane.
-type Flags struct {
-	Null    uint64 // they may be NULL
-	Empty   uint64 // there are no others
-	NaN     uint64 // they may be NaN
-	Bounded uint64 // the others are between the bounds
-	Doubt   uint64 // the scalar evaluator must decide. The other flags claim nothing
-}
-
-// AppendBounds is like Files, for an expression of any type and all n files. It appends their bounds to two builders of
-// that type, which must have room. It appends NULL where there are none.
-func (ev *Evaluator) AppendBounds(lo, hi array.Builder, root *Node, columns []*colstats.Encoded, first, n int) Flags {
-	ev.columns, ev.rows = columns, nil
-	all := bitset.Low(n)
-	s := ev.start(root, span{first, n}, all)
-	bounded := s.bounded(all)
-	store(lo, &bounds{lo: s.lo, empty: ^bounded}, 0, n)
-	store(hi, &bounds{lo: s.hi, empty: ^bounded}, 0, n)
-	return Flags{
-		Null: s.null | s.doubt, Empty: all & s.empty &^ s.doubt, NaN: s.nan & bounded, Bounded: bounded,
-		Doubt: all & s.doubt,
-	}
-}
-
-// Forget drops all references to the batches that were evaluated, so that an idle evaluator keeps none alive.
-func (ev *Evaluator) Forget() {
-	if ev.columns == nil && ev.rows == nil {
-		return
-	}
-	ev.columns, ev.rows = nil, nil
-	ev.loop, ev.call.like = loop{}, sqltext.Like{}
-	for _, r := range ev.registers {
-		r.lower.forget()
-		r.upper.forget()
-	}
-}
-
-// start evaluates an expression for other files or rows. The result is valid until the next start.
-func (ev *Evaluator) start(root *Node, at span, need uint64) *bounds {
-	ev.at = at
-	ev.step++
-	return ev.eval(root, need)
-}
-
-// eval computes at least the lanes in need. Computing more lanes later doesn't change these.
-func (ev *Evaluator) eval(n *Node, need uint64) *bounds {
-	if n.value != nil {
-		return n.value
-	}
-	for len(ev.registers) <= n.id {
-		ev.registers = append(ev.registers, new(register))
-	}
-	r := ev.registers[n.id]
-	switch {
-	case r.step != ev.step:
-		r.step, r.known = ev.step, 0
-		r.lower.arena, r.upper.arena = r.lower.arena[:0], r.upper.arena[:0]
-	case need&^r.known == 0:
-		return &r.bounds
-	}
-	r.known |= need
-	n.run(ev, r, r.known)
-	return &r.bounds
-}
-
-// loosen says that nothing is known about the values in some lanes. Those in null may also be NULL.
-func (r *register) loosen(some, null uint64) {
-	r.loose |= some
-	r.empty &^= some
-	r.null = r.null&^some | null&some
-	if r.lower.form == floatForm {
-		r.nan |= some
-	}
 }

@@ -205,9 +205,14 @@ func (c *rowCompiler) byRow(e predicate.Expr) *Node {
 	f, env := formOf(n.typ), c.env
 	n.run = func(ev *Evaluator, r *register, need uint64) {
 		r.clear(f)
+		if ev.call.textBytes > maxTextBytes {
+			r.doubt = need
+			return
+		}
 		r.doubt = eachLane(need, func(i int) bool {
 			ev.rows.Index = ev.at.first + i
 			v, err := predicate.Eval(e, env, ev.rows)
+			ev.call.textBytes += len(v.S)
 			if v.Null {
 				r.null |= 1 << i
 			}

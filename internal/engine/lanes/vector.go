@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -172,6 +173,15 @@ func (b *buffer) set(i int, v *predicate.Value) bool {
 		b.ascii = false
 	}
 	return true
+}
+
+// fill puts a value that isn't NULL into all lanes, and returns those that can't hold it.
+func (b *buffer) fill(v *predicate.Value) (doubt uint64) {
+	for i := range width {
+		doubt |= b2u(!b.set(i, v)) << i
+	}
+	b.ascii = sqltext.IsASCII(v.S)
+	return doubt
 }
 
 func isFinite(f float64) bool { return f-f == 0 }

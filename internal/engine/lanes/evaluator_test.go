@@ -1,0 +1,77 @@
+package lanes
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/testing/expressions"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// numberedRows returns 64 rows in which s is a text, and i the number of the row.
+func numberedRows(text string) *cell.Row {
+	s, i := expressions.Column("s"), expressions.Column("i")
+	var numbers []predicate.Value
+	for row := range int64(width) {
+		numbers = append(numbers, predicate.IntOf(schema.Integer, row))
+	}
+	rows := &cell.Row{Columns: []*schema.Column{s, i}}
+	rows.Arrays = append(rows.Arrays,
+		expressions.Array(s.Type, slices.Repeat([]predicate.Value{predicate.StringOf(text)}, width)),
+		expressions.Array(i.Type, numbers))
+	return rows
+}
+
+// Invariant 5.
+func TestLongStringsTakeLimitedMemory(t *testing.T) {
+	var lengths []string
+	for k := range 100 {
+		lengths = append(lengths, fmt.Sprintf("length(concat(s, '%d'))", k))
+	}
+	env := predicate.Env{}
+	e, _ := expressions.Bind("greatest("+strings.Join(lengths, ", ")+") > i", env)
+	rows := numberedRows(strings.Repeat("x", 10_000))
+	ev := Evaluator{rows: rows}
+	held := func() (bytes int) {
+		for _, r := range ev.registers {
+			bytes += cap(r.lower.arena) + cap(r.upper.arena)
+		}
+		return bytes
+	}
+	ev.start(Compile(e, &env).root, span{0, width}, allLanes)
+	if bytes := held(); bytes > 2*maxTextBytes {
+		t.Errorf("an evaluation holds %d bytes", bytes)
+	}
+	ev.Forget()
+	if bytes := held(); bytes > keptTextBytes || ev.used != 0 {
+		t.Errorf("an idle evaluator holds %d bytes, and uses %d registers", bytes, ev.used)
+	}
+	checkRows(t, rand.New(rand.NewPCG(1, 2)), e, &env, rows, width)
+}
+
+func TestBranchesShareTheirWork(t *testing.T) {
+	calls := 0
+	counted := &predicate.Function{
+		NullIn: true,
+		Eval: func(_ *predicate.Env, _ []predicate.Value, t schema.Type) (predicate.Value, error) {
+			calls++
+			return predicate.Value{Type: t}, nil
+		},
+	}
+	i := &predicate.Column{Col: expressions.Column("i")}
+	shared := &predicate.Call{Name: "counted", Args: []predicate.Expr{i}, Fn: counted, Typ: i.Type()}
+	choice := &predicate.Case{Typ: i.Type()}
+	for row := range int64(width) {
+		isRow := predicate.Eq(i, predicate.Lit(predicate.IntOf(schema.Integer, row)))
+		choice.Whens = append(choice.Whens, predicate.When{If: isRow, Then: shared})
+	}
+	ev := Evaluator{rows: numberedRows("")}
+	if s := ev.start(Compile(choice, &predicate.Env{}).root, span{0, width}, allLanes); s.doubt != 0 || calls > 2*width {
+		t.Errorf("%d calls for %d rows, of which %x are doubtful", calls, width, s.doubt)
+	}
+}
