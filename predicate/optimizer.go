@@ -16,7 +16,11 @@ import (
 // have evaluated, and never to choose the rows to return or change. If e has only one meaning, the result is e. e must
 // not be bound.
 func BothOptimizations(e Expr, t *schema.Table, env Env) Expr {
-	w := widener{table: t, env: env, computes: anyNode(e, computes), reorders: reordersSums(e)}
+	w := widener{table: t, env: env}
+	if !w.hasShifts() && !anyNode(e, mayMatter) {
+		return e
+	}
+	w.computes, w.reorders = anyNode(e, computes), reordersSums(e)
 	return w.filter(e, surroundings{})
 }
 

@@ -16,6 +16,20 @@ func (w *widener) mayBeRewritten(e Expr, around surroundings) bool {
 	return anyNode(e, beginsForm) || len(around.pinned) > 0 && anyNode(e, computes) || w.mayCastTimes(e)
 }
 
+// mayMatter reports whether any test here may hold for a node, in a zone without shifts. Most reads have no such node,
+// and then take one walk instead of three.
+func mayMatter(e Expr) bool {
+	switch e := e.(type) {
+	case *Literal, *Column, *And, *Not, *IsNull, *In:
+		return false
+	case *Or:
+		return e.wider != nil
+	case *Compare, *Call:
+		return computes(e)
+	}
+	return true
+}
+
 // beginsForm reports whether a node may be part of a form that the optimizer rewrites in any time zone.
 func beginsForm(e Expr) bool {
 	switch e := e.(type) {
