@@ -80,7 +80,7 @@ func BenchmarkEval(b *testing.B) {
 		}()}},
 		{"double", []string{"d < 1000000"}},
 		{"columns", []string{"l < l2"}},
-		{"scalar", []string{"l + l2 < 0"}},
+		{"sum", []string{"l + l2 < 0"}},
 	} {
 		for _, files := range []int{1 << 20, 10 << 20} {
 			if files > 1<<20 && bench.name != "range" {

@@ -19,7 +19,11 @@ type letterCase struct {
 
 const twoBytes = 1 << 11
 
-var upperCase, lowerCase = newLetterCase("upper", 'a', 'z'), newLetterCase("lower", 'A', 'Z')
+var (
+	upperCase = newLetterCase("upper", 'a', 'z')
+	lowerCase = newLetterCase("lower", 'A', 'Z')
+	titleCase = newLetterCase("initcap", 'a', 'z') // for the first character of a word
+)
 
 func newLetterCase(function string, first, last byte) *letterCase {
 	return &letterCase{first: first, last: last, others: sync.OnceValue(func() *[twoBytes]string {
@@ -27,7 +31,8 @@ func newLetterCase(function string, first, last byte) *letterCase {
 		f, _ := predicate.Lookup(function)
 		for r := rune(utf8.RuneSelf); r < twoBytes; r++ {
 			arg := predicate.StringOf(string(r))
-			if v, err := f.Eval(nil, []predicate.Value{arg}, arg.Type); err == nil && (r != 'Σ' || first == 'a') {
+			v, err := f.Eval(nil, []predicate.Value{arg}, arg.Type)
+			if err == nil && (r != 'Σ' || function == "upper") {
 				table[r] = v.S
 			}
 		}
@@ -45,18 +50,25 @@ func (l *letterCase) append(dst []byte, v *vector, i int) []byte {
 	}
 	others := l.others()
 	for _, r := range s {
-		switch {
-		case r < utf8.RuneSelf:
+		if r < utf8.RuneSelf {
 			dst = append(dst, l.ofASCII(byte(r)))
-		case r < twoBytes && others[r] != "":
-			dst = append(dst, others[r]...)
-		case hasNoCase(r):
-			dst = utf8.AppendRune(dst, r)
-		default: // also for invalid UTF-8
+		} else if dst = appendOther(dst, others, r); dst == nil {
 			return nil
 		}
 	}
 	return dst
+}
+
+// appendOther appends what becomes of a character beyond ASCII. It returns nil if that is unknown, also for invalid
+// UTF-8.
+func appendOther(dst []byte, others *[twoBytes]string, r rune) []byte {
+	switch {
+	case r < twoBytes && others[r] != "":
+		return append(dst, others[r]...)
+	case hasNoCase(r):
+		return utf8.AppendRune(dst, r)
+	}
+	return nil
 }
 
 // hasNoCase reports whether a character is in one of the large blocks without letter case: the scripts of India and
@@ -92,20 +104,19 @@ func (l *letterCase) convertASCII(text []byte) {
 	convert(text[len(text)-8:]) // converting a byte twice does no harm
 }
 
-// initcap declines all but ASCII.
+
 func initcap(dst []byte, c *call, i int) []byte {
-	s := c.args[0].texts[i]
-	if !c.args[0].ascii && !sqltext.IsASCII(s) {
-		return nil
-	}
-	before := byte(' ')
-	for _, b := range []byte(s) {
-		if before == ' ' {
-			dst = append(dst, upperCase.ofASCII(b))
-		} else {
-			dst = append(dst, lowerCase.ofASCII(b))
+	l := titleCase
+	for _, r := range c.args[0].texts[i] {
+		if r < utf8.RuneSelf {
+			dst = append(dst, l.ofASCII(byte(r)))
+		} else if dst = appendOther(dst, l.others(), r); dst == nil {
+			return nil
 		}
-		before = b
+		l = lowerCase
+		if r == ' ' {
+			l = titleCase
+		}
 	}
 	return dst
 }

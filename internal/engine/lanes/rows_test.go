@@ -182,12 +182,16 @@ func TestFailingLanesAreNotAllTried(t *testing.T) {
 
 // The tables of the kernels hold for a character whatever stands around it.
 func TestLetterCaseOfEachCharacter(t *testing.T) {
-	for name, letters := range map[string]*letterCase{"upper": upperCase, "lower": lowerCase} {
+	for name, convert := range map[string]func(dst []byte, c *call, i int) []byte{
+		"upper":   func(dst []byte, c *call, i int) []byte { return upperCase.append(dst, c.args[0], i) },
+		"lower":   func(dst []byte, c *call, i int) []byte { return lowerCase.append(dst, c.args[0], i) },
+		"initcap": initcap,
+	} {
 		f, _ := predicate.Lookup(name)
 		v := vector{texts: new([width]string)}
 		for r := range rune(0x40000) {
 			v.texts[0] = fmt.Sprintf("a%c %[1]cB%[1]c\u0307", r)
-			got := letters.append([]byte{}, &v, 0)
+			got := convert([]byte{}, &call{args: []*vector{&v}}, 0)
 			if got == nil || r > 0x20000 && r%16 != 0 {
 				continue
 			}
