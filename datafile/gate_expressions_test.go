@@ -78,7 +78,9 @@ func TestComputedColumnsAreCheckedUnlessTheyMustEqualTheirExpression(t *testing.
 	wantRefusal(t, err, 0, "g", "the generated column's expression")
 
 	// A value of char(n) is padded when it is read, so a shorter one differs from its expression.
-	metadata = map[string]map[string]any{"g": {generationKey: "string(10 - c)", "__CHAR_VARCHAR_TYPE_STRING": "char(2)"}}
+	metadata = map[string]map[string]any{
+		"g": {generationKey: "string(10 - c)", "__CHAR_VARCHAR_TYPE_STRING": "char(2)"},
+	}
 	table = definition{columns: "c:bigint,g:string", metadata: metadata}.table(t)
 	_, err = table.Conform(counting(2, -1), mem)
 	wantRefusal(t, err, 1, "g", "the generated column's expression")

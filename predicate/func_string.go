@@ -82,8 +82,10 @@ var stringFunctions = []Function{
 	{Name: "overlay", NullIn: true, Resolve: resolveOverlay, Eval: pure(overlay)},
 
 	{Name: "trim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.Trim)},
-	{Name: "ltrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.TrimLeft)},
-	{Name: "rtrim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.TrimRight)},
+	{Name: "ltrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
+		Eval: trimSetFirst(sqltext.TrimLeft)},
+	{Name: "rtrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
+		Eval: trimSetFirst(sqltext.TrimRight)},
 	{Name: "btrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if len(a) == 2 { // unlike the other trim functions, btrim takes the string first

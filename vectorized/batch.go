@@ -21,7 +21,8 @@ const batchCost = 100
 func (c *compiler) planBatch(n *node, bit tri) int32 {
 	isData := func(column int) bool { return !c.columns[column].Partition }
 	shared := !slices.ContainsFunc(n.columns, isData) // files share the results for their partition values
-	if slices.ContainsFunc(n.args, hasNoKernel) || slices.ContainsFunc(n.args, isComputed) && (shared || bit == canNull) {
+	computed := slices.ContainsFunc(n.args, isComputed)
+	if slices.ContainsFunc(n.args, hasNoKernel) || computed && (shared || bit == canNull) {
 		return c.planExpression(n, bit)
 	}
 	if bit == canNull {

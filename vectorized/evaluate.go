@@ -202,7 +202,7 @@ func (n *node) printsNumber() bool {
 		return false
 	}
 	from := cast.X.Type()
-	return isNumeric(from) || from.Kind == schema.Date || from.Kind == schema.Timestamp || from.Kind == schema.TimestampNTZ
+	return isNumeric(from) || isTime(from)
 }
 
 // try evaluates each combination of argument values. It returns false if there are too many.
@@ -514,6 +514,8 @@ func withinList(list []predicate.Value, x *valueSet) (hit, miss bool) {
 }
 
 func isNumeric(t schema.Type) bool { return t.Kind >= schema.Byte && t.Kind <= schema.Decimal }
+
+func isTime(t schema.Type) bool { return t.Kind >= schema.Date && t.Kind <= schema.TimestampNTZ }
 
 func sign(v predicate.Value) int {
 	switch {

@@ -75,7 +75,7 @@ func (n *node) ranges() lanes.Ranges {
 	if n.direction == predicate.Unordered || len(n.holes) != 1 || n.env.Zone == nil || constantOffset(n.env.Zone) {
 		return r
 	}
-	if t := n.holes[0].col.Type; t.Kind >= schema.Date && t.Kind <= schema.TimestampNTZ {
+	if t := n.holes[0].col.Type; isTime(t) {
 		r.Steady = func(lo, hi int64) bool {
 			return steady(n, &valueSet{lo: predicate.Value{Type: t, I: lo}, hi: predicate.Value{Type: t, I: hi}})
 		}

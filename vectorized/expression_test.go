@@ -80,7 +80,9 @@ type laneCheck struct {
 }
 
 // check compares the bounds of an expression in random files. It returns the share of them that is doubtful.
-func (k *laneCheck) check(e predicate.Expr, env *predicate.Env, n int, from func() origin, mood expressions.Mood) float64 {
+func (k *laneCheck) check(
+	e predicate.Expr, env *predicate.Env, n int, from func() origin, mood expressions.Mood,
+) float64 {
 	c := newCompiler()
 	root := c.node(e, env)
 	var columns []*colstats.Encoded
@@ -93,7 +95,7 @@ func (k *laneCheck) check(e predicate.Expr, env *predicate.Env, n int, from func
 	if domainOf(root.typ()).unordered {
 		return 0
 	}
-	// Only conditions have results outside package lanes. So compare the expression with the bounds that it should have.
+	// Compare the expression with the bounds that it should have. That also tests the comparison at its limits.
 	probes := [2][]predicate.Value{}
 	for file := range n {
 		loadFile(c, columns, file)

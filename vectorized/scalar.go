@@ -7,8 +7,8 @@ import (
 // The scalar evaluator takes a hundred times as long for a file as a kernel. But files share their partition values,
 // so it evaluates each combination of these once. A cache has the results by value, for all batches.
 
-// recall evaluates a condition for one file. It uses the cache if the strategy has it. The result lasts if it also holds
-// for other files with the same facts. A failure doesn't last, so that it is detected again for each file.
+// recall evaluates a condition for one file. It uses the cache if the strategy has it. The result lasts if it also
+// holds for other files with the same facts. A failure doesn't last, so it is detected again for each file.
 func (r *execution) recall(n *node, s strategy, file int) (result tri, lasts bool) {
 	r.load(n, file)
 	cached := s.has(byCache) && r.makeKey(n)

@@ -21,7 +21,7 @@ const (
 	bySieve                             // a step: one lookup for each file (sieve.go)
 	byBinarySearch                      // a step: a search among the edges for each file (edges.go)
 	bySearch                            // a batch of values: a search among its rows for each file (search.go)
-	byColumns                           // any other expression: package lanes, and the scalar evaluator for its doubts (expression.go)
+	byColumns                           // any other expression: package lanes (expression.go)
 	byScalar                            // an expression that lanes can't hold: the scalar evaluator (scalar.go)
 
 	// These save a leaf some of its work.

@@ -38,7 +38,8 @@ func TestUnitsAgainstLists(t *testing.T) {
 		if got := u.Count(s); got != len(list) {
 			t.Fatalf("%q has %d units, want %d", s, got, len(list))
 		}
-		if got, want := IsASCII(s+s+s), !slices.ContainsFunc([]byte(s), func(b byte) bool { return b > 127 }); got != want {
+		hasOthers := slices.ContainsFunc([]byte(s), func(b byte) bool { return b > 127 })
+		if got := IsASCII(s + s + s); got == hasOthers {
 			t.Fatalf("%q is ASCII: %t", s, got)
 		}
 

@@ -17,8 +17,8 @@
 //     overflow, a zero divisor or an odd spelling of a date.
 //   - The loop computes the same function in the declined lanes, by package predicate. So a function needs no kernel,
 //     and the rest of the expression stays on columns.
-//   - A lane is doubtful if that fails, too, or if a value is NaN or infinite. The caller then asks the scalar evaluator
-//     about the whole expression. So only that evaluator has Spark's rules for errors.
+//   - A lane is doubtful if that fails, too, or if a value is NaN or infinite. The caller then asks the scalar
+//     evaluator about the whole expression. So only that evaluator has Spark's rules for errors.
 //
 // Decimals take 64 bits while their values fit, and otherwise 128 (wide.go). The operations that nearly all expressions
 // use have twins in assembly (primitive.go).

@@ -71,7 +71,8 @@ func TestBranchesShareTheirWork(t *testing.T) {
 		choice.Whens = append(choice.Whens, predicate.When{If: isRow, Then: shared})
 	}
 	ev := Evaluator{rows: numberedRows("")}
-	if s := ev.start(Compile(choice, &predicate.Env{}).root, span{0, width}, allLanes); s.doubt != 0 || calls > 2*width {
+	s := ev.start(Compile(choice, &predicate.Env{}).root, span{0, width}, allLanes)
+	if s.doubt != 0 || calls > 2*width {
 		t.Errorf("%d calls for %d rows, of which %x are doubtful", calls, width, s.doubt)
 	}
 }

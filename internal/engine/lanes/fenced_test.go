@@ -15,8 +15,8 @@ import (
 
 // results has what all primitives make of two operands.
 type results struct {
-	lanes  [10]uint64
-	values [12][width]int64
+	lanes  [9]uint64
+	values [11][width]int64
 	fits   bool
 }
 
@@ -30,7 +30,7 @@ type fencedOperands struct {
 
 func (o *fencedOperands) run(p *primitives, some uint64) (r results) {
 	least, most := min(o.b[0], o.b[1]), max(o.b[0], o.b[1])
-	r.lanes = [10]uint64{
+	r.lanes = [9]uint64{
 		p.lessInts(o.a, o.b), p.equalInts(o.a, o.b), p.lessFloats(o.x, o.y), p.equalFloats(o.x, o.y),
 		p.outside(o.a, least, most), p.notFinite(o.x),
 	}
@@ -39,7 +39,9 @@ func (o *fencedOperands) run(p *primitives, some uint64) (r results) {
 		r.lanes[6+i] = f(o.dst, o.dst, o.b)
 		r.values[i] = *o.dst
 	}
-	for i, f := range []func(dst, a, b *[width]float64){p.addFloats, p.subtractFloats, p.multiplyFloats, p.divideFloats} {
+	for i, f := range []func(dst, a, b *[width]float64){
+		p.addFloats, p.subtractFloats, p.multiplyFloats, p.divideFloats,
+	} {
 		f(o.out, o.x, o.y)
 		for lane, v := range o.out {
 			if v == v { // the bits of a NaN may depend on the order of the operands
@@ -71,7 +73,8 @@ func TestFencedPrimitives(t *testing.T) {
 		return []int64{0, math.MinInt64, math.MaxInt64, int64(rng.Uint64())}[rng.IntN(4)] >> (64 - bits)
 	}
 	float := func() float64 {
-		return []float64{0, math.Copysign(0, -1), 1, math.Inf(-1), math.NaN(), math.MaxFloat64, rng.NormFloat64()}[rng.IntN(7)]
+		floats := []float64{0, math.Copysign(0, -1), 1, math.Inf(-1), math.NaN(), math.MaxFloat64, rng.NormFloat64()}
+		return floats[rng.IntN(len(floats))]
 	}
 	for side := range fence.Rounds(3000) {
 		ints := func(room int) *[width]int64 { return (*[width]int64)(fence.Make[int64](rooms[room], side, width)) }

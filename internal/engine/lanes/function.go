@@ -23,7 +23,7 @@ type function struct {
 	// spread means that single values may give a range, because the time zone is unknown.
 	spread  bool
 	kernels [2]kernel // by side; nil if the loop does all
-	// direct is the Eval of a call, unless that may depend on the clock or on an uncertain offset of the session's zone.
+	// direct is the Eval of a call, unless that may depend on the clock or on an uncertain UTC offset.
 	direct func(*predicate.Env, []predicate.Value, schema.Type) (predicate.Value, error)
 
 	rule rule // for ranges; nil if nothing is known

@@ -104,7 +104,6 @@ func (l *letterCase) convertASCII(text []byte) {
 	convert(text[len(text)-8:]) // converting a byte twice does no harm
 }
 
-
 func initcap(dst []byte, c *call, i int) []byte {
 	l := titleCase
 	for _, r := range c.args[0].texts[i] {

@@ -121,7 +121,9 @@ func hasOneText(f float64) bool {
 func (f *function) castToText(from schema.Type) kernel {
 	switch from.Kind {
 	case schema.Boolean:
-		return build(func(dst []byte, c *call, i int) []byte { return strconv.AppendBool(dst, c.args[0].bits>>i&1 != 0) })
+		return build(func(dst []byte, c *call, i int) []byte {
+			return strconv.AppendBool(dst, c.args[0].bits>>i&1 != 0)
+		})
 	case schema.Byte, schema.Short, schema.Integer, schema.Long:
 		return build(func(dst []byte, c *call, i int) []byte { return strconv.AppendInt(dst, c.args[0].ints[i], 10) })
 	case schema.Decimal:

@@ -45,7 +45,8 @@ func (l *loop) run(f *function, c *call, of side) (doubt uint64) {
 	l.prepare(f)
 	return eachLane(c.need, func(i int) bool {
 		for _, k := range f.varying {
-			if arg := &l.args[k]; c.nulls[k]>>i&1 != 0 {
+			arg := &l.args[k]
+			if c.nulls[k]>>i&1 != 0 {
 				*arg = predicate.NullOf(arg.Type)
 			} else {
 				arg.Null = false

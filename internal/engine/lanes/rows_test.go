@@ -41,12 +41,15 @@ func identical(a, b predicate.Value) bool {
 	if a.Null || b.Null {
 		return a.Null == b.Null
 	}
-	return a.Compare(b) == 0 && (formOf(a.Type) != floatForm || math.IsNaN(a.F) || math.Signbit(a.F) == math.Signbit(b.F))
+	hasSign := formOf(a.Type) == floatForm && !math.IsNaN(a.F)
+	return a.Compare(b) == 0 && (!hasSign || math.Signbit(a.F) == math.Signbit(b.F))
 }
 
 // checkRows compares an expression with the scalar evaluator in n rows. It returns how many of them were doubtful,
 // although they have a result.
-func checkRows(t *testing.T, rng *rand.Rand, e predicate.Expr, env *predicate.Env, rows *cell.Row, n int) (needless int) {
+func checkRows(
+	t *testing.T, rng *rand.Rand, e predicate.Expr, env *predicate.Env, rows *cell.Row, n int,
+) (needless int) {
 	t.Helper()
 	typ := expressions.ArrowType(e.Type())
 	if typ == nil || e.Type().Kind.Container() {

@@ -21,7 +21,8 @@ func bigOf(words ...uint64) *big.Int {
 func TestWideArithmeticEqualsBigNumbers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(allcases.Seed(), 4))
 	word := func() uint64 {
-		return []uint64{0, 0, 1, signBit, signBit + 1, math.MaxUint64, rng.Uint64(), rng.Uint64() >> rng.IntN(64)}[rng.IntN(8)]
+		words := []uint64{0, 0, 1, signBit, signBit + 1, math.MaxUint64, rng.Uint64(), rng.Uint64() >> rng.IntN(64)}
+		return words[rng.IntN(len(words))]
 	}
 	number := func() uint128 { return uint128{word(), word()} }
 	big128 := func(a uint128) *big.Int { return bigOf(a.hi, a.lo) }
@@ -33,7 +34,8 @@ func TestWideArithmeticEqualsBigNumbers(t *testing.T) {
 			t.Fatalf("%x * %x is %x", a, b, product)
 		}
 		d, negative := n.distance(product)
-		if want := new(big.Int).Sub(big256(n), big256(product)); want.CmpAbs(big256(d)) != 0 || negative != (want.Sign() < 0) {
+		want := new(big.Int).Sub(big256(n), big256(product))
+		if want.CmpAbs(big256(d)) != 0 || negative != (want.Sign() < 0) {
 			t.Fatalf("%x - %x is %x", n, product, d)
 		}
 

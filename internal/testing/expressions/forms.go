@@ -93,7 +93,8 @@ var forms = map[byte]string{
 		$s LIKE '%the%'; $s LIKE '%t%e_ %'; $s LIKE 'th%'; $s LIKE 'a%e'; $s LIKE '%s'; $s LIKE 'the'; $s LIKE '%';
 		$s LIKE $s; $s ILIKE '%THÉ%'; $s RLIKE 'th[a-z]+'; startswith($s, 'a'); startswith($s, $s); endswith($s, 'e');
 		contains($s, 'the'); contains($y, $y); isnan($r); luhn_check($v); is_valid_utf8($s);
-		$d - $d > INTERVAL 3 DAYS; $t - $t <= INTERVAL 1 HOUR; $d - $d <=> $d - $d; $t < TIMESTAMP '2020-06-01 00:00:00'`,
+		$d - $d > INTERVAL 3 DAYS; $t - $t <= INTERVAL 1 HOUR; $d - $d <=> $d - $d;
+		$t < TIMESTAMP '2020-06-01 00:00:00'`,
 	'x': `CASE WHEN $b THEN $x ELSE $x END; CASE WHEN $b THEN $x WHEN $b THEN $x END; coalesce($x, $x); nullif($x, $x);
 		nvl2($x, $x, $x); greatest($x, $x); least($x, $x, $x); greatest($x, ?); least(?, $x)`,
 }
@@ -118,7 +119,8 @@ var byClass = func() map[byte][]string {
 				if of == 'x' {
 					of = class
 				}
-				all[of] = append(all[of], strings.NewReplacer("$x", "$"+string(class), "?", constants[class]).Replace(form))
+				typed := strings.NewReplacer("$x", "$"+string(class), "?", constants[class])
+				all[of] = append(all[of], typed.Replace(form))
 			}
 		}
 	}

@@ -134,7 +134,8 @@ func double(rng *rand.Rand, wild bool) float64 {
 	switch rng.IntN(6) {
 	case 0:
 		f = pick(rng, []float64{
-			0, 0, 0, 1, math.Inf(1), math.NaN(), math.MaxFloat64, math.MaxFloat32, 5e-324, 1e-305, 700.5, 1025, 1e7, 1e-3,
+			0, 0, 0, 1, math.Inf(1), math.NaN(), math.MaxFloat64, math.MaxFloat32, 5e-324, 1e-305,
+			700.5, 1025, 1e7, 1e-3,
 		})
 	case 1:
 		f = math.Ldexp(1, rng.IntN(140)-70)
@@ -203,8 +204,8 @@ func text(rng *rand.Rand, name string, wild bool) string {
 			decimal(rng, Column("fine").Type, wild).ToString(rng.Int32N(39)), "9223372036854775808",
 		})
 	case name == "digits":
-		return join(rng, "", 4, "0", "1", "5", "99", "00000000000000000000", ".", "-", "+", "e", "E", " ", "d", "x", "inf",
-			"NaN", "_", "٣")
+		return join(rng, "", 4, "0", "1", "5", "99", "00000000000000000000", ".", "-", "+", "e", "E", " ",
+			"d", "x", "inf", "NaN", "_", "٣")
 	case name == "stamp":
 		s := []byte(civil.AppendShortTime(nil, micros(rng, wild), 1_000_000, ' '))
 		if wild && rng.IntN(2) == 0 {
@@ -219,7 +220,8 @@ func text(rng *rand.Rand, name string, wild bool) string {
 	case wild && name == "s":
 		return join(rng, "", 4, "a", "e", "the", "A", "Z", "z", "@[`{", " ", " ", "%", "_", `\`, "true", "1", "\x00")
 	case wild:
-		return join(rng, "", 4, "a", "e", "t", " ", "é", "É", "ß", "Σ", "İ", "ǅ", "ⅷ", "語", "🌼", "\xff", "\xc3", "\xf0", "꟎")
+		return join(rng, "", 4, "a", "e", "t", " ", "é", "É", "ß", "Σ", "İ", "ǅ", "ⅷ", "語", "🌼",
+			"\xff", "\xc3", "\xf0", "꟎")
 	case name == "u":
 		return join(rng, " ", 6, "thé", "größe", "Straße", "привет", "東京", "special", "requests", "naïve")
 	}
