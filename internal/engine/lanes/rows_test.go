@@ -129,6 +129,34 @@ func TestRandomExpressionsEqualTheScalarEvaluator(t *testing.T) {
 	}
 }
 
+// Invariant 1, for arguments at and beyond the limits of kernels. Many of these forms fail in each row.
+func TestOddArgumentsEqualTheScalarEvaluator(t *testing.T) {
+	const forms = `s LIKE cast(X'C3' AS string); u LIKE cast(X'25C325' AS string); u ILIKE cast(X'25C325' AS string);
+		s ILIKE s2; s LIKE 'a!' ESCAPE '!'; s LIKE '!a%' ESCAPE '!'; s LIKE '!%%' ESCAPE '!';
+		translate(s, s2, 'xyz'); translate(s, 'aet', s2); repeat(s, 20000); lpad(s, 70000, s2);
+		round(fine, 38); round(fine, -18); round(fine, -19); round(fine, -21); round(l, -18); round(l, -19);
+		round(d, 22); round(d, 23); round(d, -23); round(f, 10); round(f, 11); round(f, -11);
+		fine * fine2; fine / big; big / fine; fine % e0; pmod(fine, e0); cast(d AS decimal(10,3));
+		date_trunc('eon', ts); trunc(dt, 'hour'); next_day(dt, 'someday'); date_trunc(s, ts); date_format(ts, s);
+		timestampadd(DAYOFYEAR, small, ts); timestampdiff(MICROSECOND, ts, ts2); from_utc_timestamp(ts, s);
+		e < fine; e IN (fine, 1); ts - ts2 < dt - dt2; ts - ts2 IN (INTERVAL 1 HOUR);
+		cast(concat('-922337203685477580', string(abs(small % 10))) AS bigint);
+		cast(concat('922337203685477580', string(abs(small % 10))) AS bigint)`
+	rng := rand.New(rand.NewPCG(allcases.Seed(), 5))
+	for sql := range strings.SplitSeq(forms, ";") {
+		for _, mood := range []expressions.Mood{expressions.Tame, expressions.Wild} {
+			const n = 200
+			env := predicate.Env{Zone: time.UTC}
+			e, ok := expressions.Bind(sql, env)
+			if !ok {
+				t.Errorf("%s is rejected", sql)
+				continue
+			}
+			checkRows(t, rng, e, &env, randomRows(rng, e, mood, n, 0.1), n)
+		}
+	}
+}
+
 // An evaluator that doubts everything would pass the other tests. Invariant 3.
 func TestUsualValuesAreNotDoubted(t *testing.T) {
 	const n = 200

@@ -61,3 +61,15 @@ func TestWideArithmeticEqualsBigNumbers(t *testing.T) {
 		}
 	}
 }
+
+// The largest quotient fits, but not if it is rounded up.
+func TestRoundingUpMayOverflow(t *testing.T) {
+	most := uint128{math.MaxUint64, math.MaxUint64}
+	n := uint256{hi: uint128{lo: 1}, lo: most} // twice the largest quotient, plus one
+	if q, ok := floor.divide(n, uint128{lo: 2}, false); q != most || !ok {
+		t.Errorf("rounded down, the quotient is %x, %t", q, ok)
+	}
+	if q, ok := halfUp.divide(n, uint128{lo: 2}, false); ok {
+		t.Errorf("rounded up, the quotient is %x", q)
+	}
+}
