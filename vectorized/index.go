@@ -101,7 +101,8 @@ func (c *compiler) boxesAround(id int32) (around []box) {
 	case planStep:
 		return c.boxesOfStep(n)
 	case planBatch:
-		if n.bit != canTrue {
+		// All boxes get the first environment, in which a computed operand may have other values.
+		if n.bit != canTrue || len(c.envs) > 1 && slices.ContainsFunc(n.expr.args, isComputed) {
 			return nil
 		}
 		batch := n.expr.expr.(*predicate.Batch)

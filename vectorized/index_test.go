@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -71,4 +73,44 @@ func TestIndexLeavesUndecidedFilesToTheKernels(t *testing.T) {
 			}
 		}
 	})
+}
+
+// bindWithIntegers binds a statement to a batch of n integers, from 0 on.
+func bindWithIntegers(t *testing.T, sql string, n int, table *schema.Table, env predicate.Env) *predicate.Predicate {
+	t.Helper()
+	statement, err := predicate.Prepare(sql)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := drawnBatch{statement: statement, types: []schema.Type{{Kind: schema.Integer}}}
+	for v := range int64(n) {
+		b.rows = append(b.rows, []predicate.Value{predicate.IntOf(schema.Integer, v)})
+	}
+	bound, err := predicate.Bind(b.whole(t), table, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bound
+}
+
+// The hour is 9 in the zone of the last read, and 0 in that of the others. Invariant 1.
+func TestIndexKeepsTheZoneOfAComputedOperand(t *testing.T) {
+	east := predicate.Env{Zone: time.FixedZone("+09:00", 9*3600)}
+	midnight := predicate.Value{Type: testColumn("ts").Type}
+	file := map[string]fileFacts{
+		"l": boundsOf("l", 0, 0), "i": boundsOf("i", 1, 1),
+		"ts": {bounded: true, noNull: true, lower: midnight, upper: midnight},
+	}
+	for _, rows := range []int{maxBoxes, maxBoxes + 1} {
+		reads := mustBind(t, numbered("l = %[1]d AND i <> %[1]d", manyAlternatives)...)
+		p, err := Compile(append(reads, bindWithIntegers(t, "hour(ts) + i - 10 = ?", rows, testTable, east)), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		rapid.Check(t, func(t *rapid.T) {
+			if !mayMatchFile(t, p, file) {
+				t.Fatalf("%d rows: the file is skipped", rows)
+			}
+		})
+	}
 }
