@@ -137,6 +137,9 @@ func (j *judge) tells(id int32, doubt string) bool {
 		ok, _ := j.usable(j.columns[column])
 		return ok
 	}
+	hasBounds := func(x *node) bool {
+		return !x.opaque && !slices.ContainsFunc(x.ranged, func(column int) bool { return !usable(column) })
+	}
 	switch n := &j.nodes[id]; n.kind {
 	case planNever:
 		return true
@@ -156,17 +159,9 @@ func (j *judge) tells(id int32, doubt string) bool {
 	case planStep:
 		return n.test.bounds && usable(n.column) || !n.test.bounds && doubt == ""
 	case planBatch: // like an AND of its comparisons
-		return slices.ContainsFunc(n.expr.columns, usable)
+		return slices.ContainsFunc(n.expr.args, hasBounds)
 	case planExpr:
-		if n.expr.opaque {
-			return false
-		}
-		for _, i := range n.expr.ranged {
-			if !usable(i) {
-				return false
-			}
-		}
-		return true
+		return hasBounds(n.expr)
 	}
 	return false
 }

@@ -80,6 +80,22 @@ func TestUnusable(t *testing.T) {
 	}
 }
 
+// A batch helps if the bounds of one of its operands do.
+func TestUnusableOperandsOfBatches(t *testing.T) {
+	for sql, unusable := range map[string]int{
+		"l + l2 = ?": 0, "l + late = ?": 1, "l + length(bin) = ?": 1, "l + CAST(rand() * 10 AS int) = ?": 1,
+	} {
+		read := bindWithIntegers(t, sql, 100, unusableTable, predicate.Env{})
+		p, err := Compile([]*predicate.Predicate{read}, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Unusable(); len(got) != unusable {
+			t.Errorf("%s: got %+v, want %d", sql, got, unusable)
+		}
+	}
+}
+
 // What is asked of a program later must use the compiler of the program, and must not change the program
 // (invariant 6).
 func TestProgramsAreCompiledOnce(t *testing.T) {
