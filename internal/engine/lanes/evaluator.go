@@ -65,11 +65,11 @@ func (ev *Evaluator) AppendBounds(lo, hi array.Builder, root *Node, columns []*c
 
 // Forget drops all references to the batches that were evaluated, so that an idle evaluator keeps none alive.
 func (ev *Evaluator) Forget() {
+	ev.columns, ev.rows = nil, nil
 	if ev.used == 0 {
 		return
 	}
 	ev.dropLongTexts()
-	ev.columns, ev.rows = nil, nil
 	ev.loop, ev.call.like = loop{}, sqltext.Like{}
 	for _, r := range ev.registers[:ev.used] {
 		r.forget()

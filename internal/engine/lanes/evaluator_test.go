@@ -76,3 +76,11 @@ func TestBranchesShareTheirWork(t *testing.T) {
 		t.Errorf("%d calls for %d rows, of which %x are doubtful", calls, width, s.doubt)
 	}
 }
+
+// An evaluator gets its rows even if it then evaluates nothing, as when no row is wanted.
+func TestAnUnusedEvaluatorForgetsItsRows(t *testing.T) {
+	ev := Evaluator{rows: numberedRows("")}
+	if ev.Forget(); ev.rows != nil {
+		t.Error("an idle evaluator keeps the rows alive")
+	}
+}
