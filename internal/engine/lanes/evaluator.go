@@ -53,6 +53,11 @@ type Flags struct {
 func (ev *Evaluator) AppendBounds(lo, hi array.Builder, root *Node, columns []*colstats.Encoded, first, n int) Flags {
 	ev.columns, ev.rows = columns, nil
 	all := bitset.Low(n)
+	if isFull(lo) || isFull(hi) {
+		lo.AppendNulls(n)
+		hi.AppendNulls(n)
+		return Flags{Null: all, Doubt: all}
+	}
 	s := ev.start(root, span{first, n}, all)
 	bounded := s.bounded(all)
 	store(lo, &bounds{lo: s.lo, empty: ^bounded}, 0, n)
@@ -61,6 +66,15 @@ func (ev *Evaluator) AppendBounds(lo, hi array.Builder, root *Node, columns []*c
 		Null: s.null | s.doubt, Empty: all & s.empty &^ s.doubt, NaN: s.nan & bounded, Bounded: bounded,
 		Doubt: all & s.doubt,
 	}
+}
+
+// maxBoundBytes limits the strings in a builder of bounds. Later files are doubtful. An expression can make each bound
+// far longer than statistics are, and Arrow's offsets have only 32 bits.
+const maxBoundBytes = 16 * maxTextBytes
+
+func isFull(b array.Builder) bool {
+	texts, ok := b.(interface{ DataLen() int })
+	return ok && texts.DataLen() > maxBoundBytes
 }
 
 // Forget drops all references to the batches that were evaluated, so that an idle evaluator keeps none alive.

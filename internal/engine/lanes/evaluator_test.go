@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/testing/expressions"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -82,5 +85,25 @@ func TestAnUnusedEvaluatorForgetsItsRows(t *testing.T) {
 	ev := Evaluator{rows: numberedRows("")}
 	if ev.Forget(); ev.rows != nil {
 		t.Error("an idle evaluator keeps the rows alive")
+	}
+}
+
+// Invariant 5, for the bounds of a whole batch.
+func TestLongBoundsTakeLimitedMemory(t *testing.T) {
+	const files = 40 * width
+	env := predicate.Env{}
+	e, _ := expressions.Bind("'"+strings.Repeat("x", maxText)+"'", env)
+	root := Compile(e, &env).root
+	lo, hi := array.NewStringBuilder(memory.DefaultAllocator), array.NewStringBuilder(memory.DefaultAllocator)
+	var ev Evaluator
+	var flags []Flags
+	for first := 0; first < files; first += width {
+		flags = append(flags, ev.AppendBounds(lo, hi, root, nil, first, width))
+	}
+	if lo.Len() != files || hi.Len() != files || lo.DataLen() > maxBoundBytes+maxTextBytes {
+		t.Errorf("%d and %d bounds, with %d bytes", lo.Len(), hi.Len(), lo.DataLen())
+	}
+	if first, last := flags[0], flags[len(flags)-1]; first.Bounded != allLanes || last.Doubt != allLanes {
+		t.Errorf("the first files have %+v, and the last %+v", first, last)
 	}
 }
