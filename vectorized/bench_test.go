@@ -159,7 +159,8 @@ func BenchmarkFiles(b *testing.B) {
 				facts := randomColumn(rng, col, n, ofStatistics, expressions.Tame)
 				r.columns, r.encoded = append(r.columns, column{Encoded: facts}), append(r.encoded, facts)
 			}
-			g := register{strategy: r.choose(leaf)}
+			var g register
+			r.prepare(leaf, &g)
 			for b.Loop() {
 				r.chunk++
 				r.expression(leaf, &g, g.bits[:], allBits, 0)
