@@ -155,7 +155,7 @@ func (s *bounds) bound(of side) *vector {
 }
 
 // compute computes one bound of the results in some lanes. The kernel takes the common values, and the loop the rest.
-// It returns the lanes that are NULL, and those that are doubtful.
+// It returns the NULL lanes and the doubtful lanes.
 func (f *function) compute(c *call, out *buffer, of side, some uint64) (null, doubt uint64) {
 	if some == 0 {
 		return 0, 0

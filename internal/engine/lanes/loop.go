@@ -40,7 +40,7 @@ func (l *loop) prepare(f *function) {
 	}
 }
 
-// run computes one bound of the results in the lanes that a call needs, and returns those that are doubtful.
+// run computes one bound of the results in the lanes that a call needs. It returns the doubtful lanes.
 func (l *loop) run(f *function, c *call, of side) (doubt uint64) {
 	l.prepare(f)
 	return eachLane(c.need, func(i int) bool {

@@ -33,7 +33,7 @@ type Ranges struct {
 // A Prefix describes the strings that match a pattern.
 type Prefix struct {
 	Text  string // all of them start with it
-	End   string // the first string after those that start with Text; empty if there is none
+	End   string // the least string above all strings with that start; empty if there is none
 	All   bool   // all strings that start with Text match
 	Whole bool   // only Text itself matches
 }

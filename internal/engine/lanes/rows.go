@@ -45,9 +45,9 @@ func (ev *Evaluator) release() {
 	evaluators.Put(ev)
 }
 
-// Match evaluates a condition for the rows in the bitmap wanted. It overwrites yes with those for which the condition
-// is TRUE, and doubt with those that the caller must decide by [predicate.Eval]. That includes all rows for which Eval
-// fails. The three bitmaps have the same length.
+// Match evaluates a condition for the rows in the bitmap wanted. It overwrites yes with the matching rows, and doubt
+// with the doubtful rows. The caller must decide a doubtful row by [predicate.Eval]. A row is always doubtful if Eval
+// fails for it. The three bitmaps have the same length.
 func (x *Expression) Match(yes, doubt, wanted []uint64, rows *cell.Row) {
 	ev := evaluatorOf(rows)
 	defer ev.release()

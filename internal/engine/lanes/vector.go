@@ -46,8 +46,8 @@ func formOf(t schema.Type) form {
 	return intForm
 }
 
-// A vector has a value in each lane. Lanes that nobody needs, or that are NULL or doubtful, hold garbage. Such a string
-// may point into a batch that was released, so its bytes must not be read.
+// A vector has a value in each lane. A lane holds garbage if it is NULL, doubtful or not needed. A string in such a
+// lane may point into a released batch, so its bytes must not be read.
 type vector struct {
 	form   form
 	ascii  bool // all texts are known to be ASCII
@@ -175,7 +175,7 @@ func (b *buffer) set(i int, v *predicate.Value) bool {
 	return true
 }
 
-// fill puts a value that isn't NULL into all lanes, and returns those that can't hold it.
+// fill puts a value that isn't NULL into all lanes. It returns the lanes that can't hold the value.
 func (b *buffer) fill(v *predicate.Value) (doubt uint64) {
 	for i := range width {
 		doubt |= b2u(!b.set(i, v)) << i
