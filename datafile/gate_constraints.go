@@ -86,10 +86,8 @@ func (t *Table) row(r *storedRows, columns []*schema.Column, from, to int) *cell
 		}
 		if a != nil {
 			a = array.NewSlice(a, int64(from), int64(to))
-		} else if typ, ok := colstats.ArrowType(c.Type); ok { // a column that no file has
-			a = array.MakeArrayOfNull(zeroed.Allocator(nil), typ, to-from)
 		} else {
-			a = array.MakeArrayOfNull(zeroed.Allocator(nil), arrow.FixedWidthTypes.Boolean, to-from)
+			a = datacolumn.Absent(c.Type, to-from, zeroed.Allocator(nil))
 		}
 		row.Arrays = append(row.Arrays, a)
 	}

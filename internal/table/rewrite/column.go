@@ -10,7 +10,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
@@ -187,10 +186,8 @@ func (c *column) rowsOf(all *array.Struct, mem memory.Allocator) *cell.Row {
 		a := cell.Below(all, read.Path)
 		if a != nil {
 			a.Retain()
-		} else if t, ok := colstats.ArrowType(read.Type); ok { // a column that no file has
-			a = array.MakeArrayOfNull(mem, t, all.Len())
 		} else {
-			a = array.MakeArrayOfNull(mem, arrow.FixedWidthTypes.Boolean, all.Len())
+			a = datacolumn.Absent(read.Type, all.Len(), mem)
 		}
 		rows.Arrays = append(rows.Arrays, a)
 	}
