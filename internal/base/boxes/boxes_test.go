@@ -17,7 +17,7 @@ var anyNumber = rapid.OneOf(rapid.Int64(), rapid.Int64Range(-20, 20),
 
 func TestSearchCountsSmallerNumbers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n := rapid.SampledFrom([]int{1, 2, 10, fewNumbers, 400}).Draw(t, "rows")
+		n := rapid.SampledFrom([]int{1, 2, 10, 50, 400}).Draw(t, "rows")
 		numbers := rapid.SliceOfN(anyNumber, n, n).Draw(t, "numbers")
 		var b Builder
 		for _, v := range numbers {
@@ -44,7 +44,7 @@ func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		parts := rapid.SliceOfN(part, rapid.IntRange(0, 2).Draw(t, "fewest parts"), 4)
 		text := rapid.Map(parts, func(parts []string) string { return strings.Join(parts, "") })
-		n := rapid.SampledFrom([]int{0, 1, fewTexts, 400}).Draw(t, "rows")
+		n := rapid.SampledFrom([]int{0, 1, 25, 400}).Draw(t, "rows")
 		texts := rapid.SliceOfN(rapid.Ptr(text, true), n, n).Draw(t, "texts")
 		var rows, set Builder
 		var want []string

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/deltaskip/deltaskip/internal/base/radix"
 )
 
 // Null is the code of a row without a value.
@@ -72,8 +74,8 @@ func (b *Builder) rows() int { return len(b.numbers) + len(b.texts) + len(b.null
 // Set returns a column with one row for each distinct value, in ascending order. It takes less time and memory than
 // Column. The builder must not be used afterwards.
 func (b *Builder) Set() *Column {
-	sortNumbers(b.numbers)
-	sortTexts(b.texts, nil, 0)
+	radix.SortNumbers(b.numbers)
+	radix.SortTexts(b.texts, nil)
 	return newColumn(b.numbers, b.texts)
 }
 
@@ -89,7 +91,7 @@ func (b *Builder) Column() *Column {
 			rows = append(rows, row)
 		}
 	}
-	sortTexts(b.texts, rows, 0)
+	radix.SortTexts(b.texts, rows)
 	code := int32(0)
 	for i, text := range b.texts {
 		if i > 0 && text != b.texts[i-1] {
@@ -98,7 +100,7 @@ func (b *Builder) Column() *Column {
 		codes[rows[i]] = code
 	}
 	sorted := slices.Clone(b.numbers)
-	sortNumbers(sorted)
+	radix.SortNumbers(sorted)
 	c := newColumn(sorted, b.texts)
 	for i, v := range b.numbers {
 		codes[rows[i]] = c.below(v)

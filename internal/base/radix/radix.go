@@ -1,18 +1,18 @@
-package boxes
+// Package radix sorts numbers and texts in place, up to 2^31 - 1 of them. It distributes them by one byte at a time
+// (McIlroy, Bostic and McIlroy, "Engineering radix sort", 1993). For a million keys, that is several times as fast as
+// comparing them.
+package radix
 
 import (
 	"math/bits"
 	"slices"
 )
 
-// Both sorts distribute values in place by one byte at a time (McIlroy, Bostic and McIlroy, "Engineering radix sort",
-// 1993). For a million keys, that is several times as fast as comparing them.
-
 // fewNumbers is the number of values below which comparing is faster than counting 256 kinds of bytes.
 const fewNumbers = 48
 
-// sortNumbers sorts numbers. It starts with the highest eight bits in which they differ.
-func sortNumbers(numbers []int64) {
+// SortNumbers sorts numbers. It starts with the highest eight bits in which they differ.
+func SortNumbers(numbers []int64) {
 	if len(numbers) < fewNumbers || slices.IsSorted(numbers) {
 		slices.Sort(numbers)
 		return
@@ -37,7 +37,7 @@ func sortNumbers(numbers []int64) {
 			next[own]++
 		}
 		if shift > 0 && end-start > 1 {
-			sortNumbers(numbers[start:end])
+			SortNumbers(numbers[start:end])
 		}
 		start = end
 	}
@@ -46,7 +46,10 @@ func sortNumbers(numbers []int64) {
 // fewTexts is the number of texts below which counting 257 kinds of bytes takes longer than sorting by insertion.
 const fewTexts = 24
 
-// sortTexts sorts texts that agree in their first depth bytes. rows is nil, or is moved along with the texts.
+// SortTexts sorts texts by their bytes. rows is nil, or is moved along with the texts. Equal texts end in any order.
+func SortTexts(texts []string, rows []int32) { sortTexts(texts, rows, 0) }
+
+// sortTexts sorts texts that agree in their first depth bytes.
 func sortTexts(texts []string, rows []int32, depth int) {
 	if len(texts) < fewTexts {
 		for i := 1; i < len(texts); i++ {
