@@ -102,7 +102,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 		if err := copied.copyAll(); err != nil {
 			return err
 		}
-		if c, err = fileContent(ctx, copied.file, progress); err != nil {
+		if c, err = fileContent(ctx, copied.file.File, progress); err != nil {
 			return err
 		}
 	}

@@ -7,13 +7,15 @@ import (
 	"math"
 	"os"
 	"sync"
+
+	"github.com/deltaskip/deltaskip/internal/base/tempfile"
 )
 
 // A spool copies a pipe to a temporary file, so that it can be read again. It copies only as far as it is read, so an
 // error or a limit ends the command without waiting for the rest of the pipe.
 type spool struct {
 	pipe io.ReadCloser
-	file *os.File
+	file *tempfile.File
 
 	mu   sync.Mutex // is held while the pipe is copied
 	size int64      // of the file
@@ -22,12 +24,11 @@ type spool struct {
 
 // newSpool takes over a pipe. The caller closes the result.
 func newSpool(pipe io.ReadCloser) (*spool, error) {
-	file, err := os.CreateTemp("", "deltaskip-")
+	file, err := tempfile.Create("")
 	if err != nil {
 		_ = pipe.Close() // it was not read
 		return nil, explainCopy(err)
 	}
-	_ = os.Remove(file.Name()) // then a process that is killed leaves nothing; Windows refuses it
 	return &spool{pipe: pipe, file: file}, nil
 }
 
@@ -70,6 +71,5 @@ func (s *spool) close() {
 	if s != nil {
 		_ = s.pipe.Close() // it was only read
 		_ = s.file.Close() // its contents are no longer needed
-		_ = os.Remove(s.file.Name())
 	}
 }

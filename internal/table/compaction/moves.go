@@ -120,7 +120,7 @@ func (c *compactor) closeMoves(g *group) {
 	g.moves = nil
 	switch {
 	case m == nil:
-	case g.committed && (m.trail.file == nil || !m.trail.file.named):
+	case g.committed && (m.trail.file == nil || !m.trail.file.Named):
 		time.AfterFunc(followTime, func() { _ = m.trail.close() }) // nobody needs the file any more
 	default:
 		c.table.Report(m.trail.close())

@@ -2,54 +2,14 @@ package compaction
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"runtime"
 	"sync"
 
+	"github.com/deltaskip/deltaskip/internal/base/tempfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
-
-// A tempFile is a file that the system deletes when it is closed, or when the process is killed.
-type tempFile struct {
-	*os.File
-	named bool // it is still in its folder, because the system can't delete open files
-}
-
-// windowsDeleteOnClose is FILE_FLAG_DELETE_ON_CLOSE.
-const windowsDeleteOnClose = 0x04000000
-
-// createTemp creates a file in a folder; empty means the temporary folder of the system.
-func createTemp(folder string) (*tempFile, error) {
-	if folder == "" {
-		folder = os.TempDir()
-	}
-	flag := os.O_RDWR | os.O_CREATE | os.O_EXCL
-	if runtime.GOOS == "windows" {
-		flag |= windowsDeleteOnClose
-	}
-	f, err := os.OpenFile(filepath.Join(folder, "deltaskip-sort-"+rand.Text()), flag, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	return &tempFile{File: f, named: os.Remove(f.Name()) != nil}, nil
-}
-
-// Close deletes the file.
-func (f *tempFile) Close() error {
-	err := f.File.Close()
-	if f.named {
-		if left := os.Remove(f.Name()); !errors.Is(left, fs.ErrNotExist) {
-			err = errors.Join(err, left)
-		}
-	}
-	return err
-}
 
 var errNoTemp = errors.New("the rows are too many to sort in memory, and need a temporary directory with free space: " +
 	"set the variable TMPDIR (TMP on Windows) to one, or call Compact with the option TempDir")
@@ -59,11 +19,11 @@ func tempError(err error) error { return fmt.Errorf("%w: %w", errNoTemp, err) }
 // extentBytes is the unit in which a tempStore hands out its file.
 const extentBytes = 256 << 10
 
-// A tempStore keeps the files of spilled runs in one tempFile, so a sort needs one descriptor for any number of runs.
-// New files reuse the extents of deleted ones. It is safe for concurrent use.
+// A tempStore keeps the files of spilled runs in one temporary file, so a sort needs one descriptor for any number of
+// runs. New files reuse the extents of deleted ones. It is safe for concurrent use.
 type tempStore struct {
 	logstore.Store // nil: writers and readers of data files only call the methods below
-	file           *tempFile
+	file           *tempfile.File
 
 	mu    sync.Mutex
 	files map[string]*spilledFile
@@ -72,7 +32,7 @@ type tempStore struct {
 }
 
 func newTempStore(folder string) (*tempStore, error) {
-	file, err := createTemp(folder)
+	file, err := tempfile.Create(folder)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/base/tempfile"
 )
 
 // A trail records where a sort puts each row. Rows move from stage to stage: from a source, through runs, to a new
@@ -23,7 +25,7 @@ type trail struct {
 
 	mu     sync.RWMutex
 	stages []*stage // nil once the trail is closed
-	file   *tempFile
+	file   *tempfile.File
 	size   int64 // of the file
 }
 
@@ -119,7 +121,7 @@ func (t *trail) seal(s *stage) error {
 
 func (t *trail) write(data []byte) (err error) {
 	if t.file == nil {
-		if t.file, err = createTemp(t.folder); err != nil {
+		if t.file, err = tempfile.Create(t.folder); err != nil {
 			return err
 		}
 	}
