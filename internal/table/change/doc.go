@@ -49,6 +49,7 @@
 //	bundle*.go             checks the runs, reruns fast losers one after the other, and commits the net effect
 //	reservation.go         slow losers take turns by their rows, outside the queue
 //	transact.go            a large or unusual transaction goes on in a sandbox, which writes files and commits alone
+//	transact_files.go      a sandbox selects among its own files, and combines small ones
 //
 // A transaction that loses twice takes one of these paths:
 //

@@ -230,6 +230,9 @@ func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error
 // versions, it polls meanwhile. If it finds some, it does the work again for the files that they changed or added.
 func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	files, err := x.begin(ctx)
+	if err == nil && x.sandbox != nil {
+		files, err = x.combineSmallFiles(ctx, files)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -36,6 +37,8 @@ type Sandbox struct {
 	added   map[string]*action.Add    // new files that are still needed, and marked files
 	written map[string]*action.Add    // all new files
 	others  []action.Action
+
+	newFiles *fileindex.Pending // the new files that are still needed; nil until there is one
 
 	hasNewRows   map[string]bool // by path of each new file: false if it has copies of the version's rows
 	changedTwice bool            // some change deleted or replaced a row that an earlier one wrote
@@ -107,6 +110,10 @@ func (s *Sandbox) begin(
 	if err != nil {
 		return nil, nil, err
 	}
+	own, err := s.newFilesFor(ctx, reads)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, read := range reads {
 		if !s.isRead[read] {
 			s.isRead[read], s.reads = true, append(s.reads, read)
@@ -125,12 +132,7 @@ func (s *Sandbox) begin(
 			files = append(files, f)
 		}
 	}
-	for _, path := range s.touched { // rows of any new file may match
-		if add := s.added[path]; add != nil && s.removed[path] == nil {
-			files = append(files, File{Add: add})
-		}
-	}
-	return &txn, files, nil
+	return &txn, append(files, own...), nil
 }
 
 func readFileOf(f File) conflict.ReadFile {
@@ -152,20 +154,13 @@ func (s *Sandbox) absorb(change *execution, files []File) error {
 	case operation.ChangesRows(change.given()): // the transaction would neither count nor record these changes
 		return errGivenFiles
 	}
+	if err := s.applyFiles(actions); err != nil {
+		return err
+	}
 	s.noteChangeData(change, files)
 	for _, a := range actions {
-		switch a := a.(type) {
-		case *action.Remove:
-			if s.added[a.Path] == nil {
-				s.removed[a.Path], s.touched = a, append(s.touched, a.Path)
-			}
-			delete(s.added, a.Path)
-		case *action.Add:
-			if s.written[a.Path] == nil && s.removed[a.Path] == nil {
-				s.written[a.Path], s.touched = a, append(s.touched, a.Path)
-			}
-			s.added[a.Path] = a
-		case *action.CDC:
+		switch a.(type) {
+		case *action.Add, *action.Remove, *action.CDC:
 		default:
 			s.others = append(s.others, a)
 		}

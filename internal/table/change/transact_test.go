@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -103,35 +104,7 @@ func TestTransactionsSeeTheirWritesAndCommitTheNetEffect(t *testing.T) {
 			"delta.enableChangeDataFeed", "true", "delta.enableRowTracking", "true"))
 		m := &txModel{t: t, random: rand.New(rand.NewPCG(seed, 0)), rows: map[int64]row{}}
 		for range 25 {
-			before, ids := m.list(), trackingOf(t, store, table)
-			m.sameRow, m.written = maps.Clone(m.rows), map[int64]bool{}
-			o := deltaskip.ChangeOptions{Files: deltaskip.FileOptions{Allocator: arrowtest.Allocator(t)}}
-			version := table.Head().Version
-			result, err := table.TransactWith(t.Context(), o, func(tx *deltaskip.Tx) error {
-				for range 1 + m.random.IntN(4) {
-					if err := m.write(t.Context(), tx); err != nil {
-						return err
-					}
-					if got := scanned(t, tx, deltaskip.Query{}); !slices.Equal(got, m.list()) {
-						return fmt.Errorf("the transaction sees %v, want %v", got, m.list())
-					}
-				}
-				return nil
-			})
-			if err != nil || result.Version > version+1 {
-				t.Fatalf("seed %d: %+v, %v", seed, result, err)
-			}
-			wantRows(t, store, table, m.list()...)
-			for id, now := range trackingOf(t, store, table) {
-				if _, same := m.sameRow[id]; same && now.id != ids[id].id || m.written[id] != (now.version > version) {
-					t.Fatalf("seed %d, version %d: row %d had %v, and has %v", seed, result.Version, id, ids[id], now)
-				}
-			}
-			if changes := changesOf(t, store, result.Version); result.Version > version && len(changes) > 0 {
-				checkChangeData(t, changes, before, m.list())
-			} else if result.RowsCopied > 0 && !slices.Equal(before, m.list()) {
-				t.Fatalf("seed %d: version %d copies rows, and has no change data", seed, result.Version)
-			}
+			m.transact(store, table, deltaskip.ChangeOptions{}, 1+m.random.IntN(4), m.write)
 		}
 		checkFiles(t, store)
 	}
@@ -145,6 +118,47 @@ type txModel struct {
 	sameRow map[int64]row  // the rows before the transaction that it hasn't deleted
 	written map[int64]bool // by the transaction
 	nextID  int64
+}
+
+// transact commits a transaction of several writes, and compares each state with the model.
+func (m *txModel) transact(
+	store logstore.Store, table *deltaskip.Table, o deltaskip.ChangeOptions,
+	writes int, write func(context.Context, *deltaskip.Tx) error,
+) deltaskip.ChangeResult {
+	t := m.t
+	before, ids := m.list(), trackingOf(t, store, table)
+	m.sameRow, m.written = maps.Clone(m.rows), map[int64]bool{}
+	o.Files.Allocator = arrowtest.Allocator(t)
+	version := table.Head().Version
+	result, err := table.TransactWith(t.Context(), o, func(tx *deltaskip.Tx) error {
+		for range writes {
+			if err := write(t.Context(), tx); err != nil {
+				return err
+			}
+			if got := scanned(t, tx, deltaskip.Query{}); !slices.Equal(got, m.list()) {
+				return fmt.Errorf("the transaction sees %v, want %v", got, m.list())
+			}
+		}
+		return nil
+	})
+	if err != nil || result.Version > version+1 {
+		t.Fatalf("%+v, %v", result, err)
+	}
+	wantRows(t, store, table, m.list()...)
+	for id, now := range trackingOf(t, store, table) {
+		if _, same := m.sameRow[id]; same && now.id != ids[id].id || m.written[id] != (now.version > version) {
+			t.Fatalf("version %d: row %d had %v, and has %v", result.Version, id, ids[id], now)
+		}
+	}
+	if !table.Head().Metadata.Enabled("delta.enableChangeDataFeed") {
+		return result
+	}
+	if changes := changesOf(t, store, result.Version); result.Version > version && len(changes) > 0 {
+		checkChangeData(t, changes, before, m.list())
+	} else if result.RowsCopied > 0 && !slices.Equal(before, m.list()) {
+		t.Fatalf("version %d copies rows, and has no change data", result.Version)
+	}
+	return result
 }
 
 func (m *txModel) list() []row { return sorted(slices.Collect(maps.Values(m.rows))) }
