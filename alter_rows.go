@@ -21,7 +21,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
-	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -142,35 +141,6 @@ func (t *Table) checkRows(ctx context.Context, add *Add, violations *rows.Matche
 	}
 }
 
-// maxReadded is how many files one commit adds again, as when Spark gives them row ids.
-const maxReadded = 22_000
-
-// addAgain makes a transaction add files that the table has. It conflicts with the writers that change these files.
-func addAgain(txn *Transaction, adds []*Add) {
-	for _, a := range adds {
-		a.DataChange = false
-		txn.Actions = append(txn.Actions, a)
-		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
-	}
-	transactionOps.ConfirmPaths(txn)
-}
-
-// commitAgain adds the first of some files again, as many as fit into one commit, and returns them. It leaves txn as
-// it is.
-func (t *Table) commitAgain(ctx context.Context, txn *Transaction, adds []*Add) (Committed, []*Add, error) {
-	for {
-		step := *txn
-		step.Actions = nil
-		step.ReadFiles = slices.Clone(txn.ReadFiles)
-		addAgain(&step, adds)
-		committed, err := t.Commit(ctx, &step)
-		if !commitsize.Exceeded(err) || len(adds) == 1 {
-			return committed, adds, err
-		}
-		adds = adds[:len(adds)/2]
-	}
-}
-
 // prepareRowTracking returns nil unless a transaction turns on row tracking while files may lack row ids. Then it takes
 // the next step, as Spark does: first the table feature makes all writers number their new files, and then the existing
 // files are added again with ids.
@@ -178,51 +148,71 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 	if txn.Metadata.Enabled(property.RowTracking) || !altered(txn).Enabled(property.RowTracking) {
 		return nil
 	}
-	unnumbered, err := t.filesWithoutRowIDs(ctx, txn.ReadVersion)
+	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
 	if err != nil {
 		return errtext.Errorf("deltaskip: turning on row tracking: %w", err)
 	}
-	supported := slices.Contains(txn.Protocol.WriterFeatures, "rowTracking")
-	if supported && len(unnumbered) == 0 {
+	defer s.Close() // only read: nothing is lost when closing fails
+	unnumbered, err := countUnnumbered(ctx, s)
+	if err != nil {
+		return errtext.Errorf("deltaskip: turning on row tracking: %w", err)
+	}
+	switch {
+	case !slices.Contains(txn.Protocol.WriterFeatures, "rowTracking"):
+		err = t.supportRowTracking(ctx, txn)
+	case unnumbered > 0:
+		err = t.numberFiles(ctx, txn, s)
+	default:
 		return nil
-	}
-	step := *txn
-	step.Actions = nil
-	if supported {
-		step.CommitInfo = operation.Info("ROW TRACKING BACKFILL", map[string]string{"batchId": "0"}, nil)
-		_, _, err = t.commitAgain(ctx, &step, unnumbered)
-		return cmp.Or(err, errBeginAgain)
-	}
-	err = t.draft(&step, func(d *definition.Draft) error {
-		return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
-	})
-	if err == nil {
-		_, err = t.Commit(ctx, &step)
 	}
 	return cmp.Or(err, errBeginAgain)
 }
 
-// filesWithoutRowIDs returns up to maxReadded files of a version. It fails if any such file can't get ids.
-func (t *Table) filesWithoutRowIDs(ctx context.Context, version int64) (adds []*Add, err error) {
-	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close()
+// countUnnumbered returns the number of files without row ids. It fails if any such file can't get ids.
+func countUnnumbered(ctx context.Context, s *deltalog.Snapshot) (n int64, _ error) {
 	for a, err := range s.Adds(ctx) {
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 		if a.BaseRowID != nil {
 			continue
 		}
 		if _, known := colstats.Statistics(a.Stats).NumRecords(); !known {
-			return nil, fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first, or run "+
+			return 0, fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first, or run "+
 				"`deltaskip stats TABLE --recompute`", ErrInvalidDefinition, a.Path)
 		}
-		if len(adds) < maxReadded {
-			adds = append(adds, a)
+		n++
+	}
+	return n, nil
+}
+
+// supportRowTracking commits only the table feature, on the version that txn has read.
+func (t *Table) supportRowTracking(ctx context.Context, txn *Transaction) error {
+	step := *txn
+	step.Actions = nil
+	err := t.draft(&step, func(d *definition.Draft) error {
+		return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
+	})
+	if err == nil {
+		_, err = t.Commit(ctx, &step)
+	}
+	return err
+}
+
+// numberFiles adds the files of a snapshot again that lack row ids. The committer numbers them.
+func (t *Table) numberFiles(ctx context.Context, txn *Transaction, s *deltalog.Snapshot) error {
+	unnumbered := func(yield func(*Add, error) bool) {
+		for add, err := range s.Adds(ctx) {
+			if (err != nil || add.BaseRowID == nil) && !yield(add, err) {
+				return
+			}
 		}
 	}
-	return adds, nil
+	r := t.newReadding(txn, s, func(step *Transaction) {
+		step.CommitInfo = operation.Info("ROW TRACKING BACKFILL", map[string]string{"batchId": "0"}, nil)
+	})
+	if err := r.addAll(ctx, unnumbered); err != nil {
+		return err
+	}
+	return r.flush(ctx)
 }

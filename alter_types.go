@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
@@ -154,20 +155,28 @@ func (t *Table) commitTypes(ctx context.Context, txn *Transaction) (Committed, e
 	if column == nil {
 		return t.Commit(ctx, txn)
 	}
-	adds, err := rewrite.WithDoubleDigits(ctx, t.log, txn.ReadVersion, column, maxReadded)
+	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
 	if err != nil {
 		return Committed{}, errtext.Errorf("deltaskip: widening column %s: %w", column, err)
 	}
-	step := *txn
-	if len(adds) < maxReadded {
-		addAgain(txn, adds)
+	defer s.Close() // only read: nothing is lost when closing fails
+	r := t.newReadding(txn, s, func(step *Transaction) {
+		step.CommitInfo = operation.Info("COMPUTE STATS", map[string]string{"predicate": "[]"}, nil)
+		transactionOps.YieldFiles(step)
+	})
+	if err := r.addAll(ctx, rewrite.WithDoubleDigits(ctx, s, column)); err != nil {
+		return Committed{}, err
+	}
+	if r.commits == 0 {
+		addAgain(txn, r.waiting)
 		txn.ReadWholeTable = true // a file that another writer adds meanwhile may have such bounds
 		txn.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "a float becomes a double"}
-		if committed, err := t.Commit(ctx, txn); !commitsize.Exceeded(err) || len(adds) == 0 {
+		if committed, err := t.Commit(ctx, txn); !commitsize.Exceeded(err) || len(r.waiting) == 0 {
 			return committed, err
 		}
+		if err := r.flush(ctx); err != nil {
+			return Committed{}, err
+		}
 	}
-	step.CommitInfo = operation.Info("COMPUTE STATS", map[string]string{"predicate": "[]"}, nil)
-	_, _, err = t.commitAgain(ctx, &step, adds)
-	return Committed{}, cmp.Or(err, errBeginAgain)
+	return Committed{}, errBeginAgain
 }

@@ -23,6 +23,7 @@ var (
 	snapshotOps    = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 	structOps      = bridge.Of[bridge.Structs[arrow.Schema, arrow.RecordBatch]]()
 	transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
+	viewOps        = bridge.Of[bridge.Views[deltalog.Log, deltalog.Head, deltalog.CommitFile, ledger.Checkpoint]]()
 )
 
 func init() {

@@ -116,6 +116,8 @@ func checkRearrangement(ctx context.Context, t *Transaction, w writer) error {
 	switch {
 	case r == nil, r.declared() && len(r.removes) == 0:
 		return nil
+	case t.yieldsFiles: // it has copied its adds from the read version
+		return nil
 	case r.declared():
 		return r.compareRows(r.removedFiles())
 	case t.ReadVersion < 0: // a new table has no files

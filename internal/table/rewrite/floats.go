@@ -2,11 +2,13 @@ package rewrite
 
 import (
 	"context"
+	"iter"
 	"math"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/javatext"
 	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/schema"
@@ -50,29 +52,25 @@ func widenedIn(was, is []*schema.Field) (path []string) {
 	return nil
 }
 
-// WithDoubleDigits returns up to limit files of a version whose bounds of a float column aren't right for a double,
-// with bounds that are.
-func WithDoubleDigits(
-	ctx context.Context, log *deltalog.Log, version int64, c *schema.Column, limit int,
-) (adds []*action.Add, err error) {
-	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version, LowMemory: true})
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close()
-	for a, err := range s.Adds(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if stats := restatedBounds(a.Stats, c.Physical); stats != a.Stats {
+// WithDoubleDigits yields the files of a snapshot whose bounds of a float column aren't right for a double, with bounds
+// that are.
+func WithDoubleDigits(ctx context.Context, s *deltalog.Snapshot, c *schema.Column) iter.Seq2[*action.Add, error] {
+	return func(yield func(*action.Add, error) bool) {
+		for a, err := range s.Adds(ctx) {
+			if err != nil {
+				yield(nil, errtext.Errorf("deltaskip: widening column %s: %w", c, err))
+				return
+			}
+			stats := restatedBounds(a.Stats, c.Physical)
+			if stats == a.Stats {
+				continue
+			}
 			a.Stats = stats
-			adds = append(adds, a)
-		}
-		if len(adds) == limit {
-			break
+			if !yield(a, nil) {
+				return
+			}
 		}
 	}
-	return adds, nil
 }
 
 // restatedBounds changes the bounds of one column, and no other byte. It leaves malformed statistics as they are.
