@@ -33,7 +33,6 @@ func init() {
 		BriefAdds:     (*Checkpoint).briefAdds,
 		BriefRemoves:  (*Checkpoint).briefRemoves,
 		ParsedRemoves: (*Checkpoint).parsedRemoves,
-		MeasureAdds:   (*Checkpoint).measureAdds,
 		HasVectors:    (*Checkpoint).mayHaveVectors,
 		Track:         (*Checkpoint).track,
 	})

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -18,16 +19,11 @@ import (
 type leafSet int
 
 const (
-	addLeaves      leafSet = iota // all that make up an add
-	textLeaves                    // stats
-	pathLeaves                    // path
-	identityLeaves                // path, and the location of the deletion vector
-	readerLeaves                  // those of readerFields
-	outlineLeaves                 // those of outlineFields, and stats_parsed.numRecords
+	addLeaves     leafSet = iota // all that make up an add
+	textLeaves                   // stats
+	fieldLeaves                  // those of fetchMode.fields
+	outlineLeaves                // those of outlineFields, and stats_parsed.numRecords
 )
-
-// readerFields are what a reader of a file's rows needs of its add.
-var readerFields = []string{"path", "partitionValues", "size", "deletionVector", "baseRowId", "defaultRowCommitVersion"}
 
 // outlineFields are what maintenance needs to choose among files.
 var outlineFields = []string{
@@ -37,8 +33,10 @@ var outlineFields = []string{
 // A fetchMode says how adds are fetched. The zero value is the cheapest way to whole adds, and nearly always enough.
 type fetchMode struct {
 	leaves       leafSet
-	withStruct   bool // read stats_parsed, even if the row group has statistics as text
-	withoutIndex bool // find the pages by their headers
+	fields       storedadds.Fields // for fieldLeaves
+	identities   bool              // for fieldLeaves: also read the path, and the location of the deletion vector
+	withStruct   bool              // read stats_parsed, even if the row group has statistics as text
+	withoutIndex bool              // find the pages by their headers
 }
 
 // A fetchPlan says where some leaves of the adds of a row group are. It is safe for concurrent use.
@@ -162,23 +160,18 @@ func (k planKey) newPlan(ctx context.Context) (*fetchPlan, error) {
 // because only their levels show whether they are null or empty.
 func (k planKey) chooseColumns() *fetchPlan {
 	add := k.file.trustedColumns("add")
+	if k.leaves == fieldLeaves {
+		return &fetchPlan{leaves: k.leaves, root: k.chooseFields(add)}
+	}
 	path, text := add.Child("path"), add.Child("stats")
 	isUnwanted := func(n *leaf.Node) bool {
 		switch {
 		case k.leaves == addLeaves:
 			return parsedTwin(n)
-		case k.leaves == readerLeaves:
-			return slices.Contains(add.Children, n) && !slices.Contains(readerFields, n.Name)
 		case k.leaves == outlineLeaves:
 			return slices.Contains(add.Children, n) && !slices.Contains(outlineFields, n.Name)
-		case k.leaves == textLeaves:
-			return n != text
-		case k.leaves == identityLeaves && n.Name == "deletionVector":
-			return false
-		case k.leaves == identityLeaves && n.Parent.Name == "deletionVector":
-			return n.Name != "storageType" && n.Name != "pathOrInlineDv" && n.Name != "offset"
 		}
-		return n != path
+		return n != text
 	}
 	isEmpty := func(n *leaf.Node) bool { return n != text && n != path && k.values(n) == 0 }
 	root := without(add, func(n *leaf.Node) bool { return isUnwanted(n) || isEmpty(n) })

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -21,8 +20,10 @@ const (
 // rows of a run at once, when the first of them is asked for. So rows that the caller leaves out cost no page.
 type seeker struct {
 	*rowReader
-	rows []int64 // the wanted rows that nextRows has yet to return
-	text *cursor // of plan.requiredText, or nil
+	root   *leaf.Node // of the plan
+	fields []*emitter // of the add
+	rows   []int64    // the wanted rows that nextRows has yet to return
+	text   *cursor    // of plan.requiredText, or nil
 	// typed means that the columns have addType. Otherwise the parser of actions decides what their values mean.
 	typed bool
 
@@ -36,9 +37,12 @@ type seeker struct {
 func newSeeker(plan *fetchPlan) *seeker {
 	r := rowReaderOf(plan.root)
 	text := r.action.cursor(plan.requiredText)
-	s := &seeker{rowReader: r, text: text, typed: r.action.root.hasType(addType)}
+	s := &seeker{rowReader: r, root: plan.root, text: text, typed: r.isTyped()}
+	if r.action.root != nil {
+		s.fields = r.action.root.children
+	}
 	isRepeated := func(c *cursor) bool { return c.node.Rep > 0 }
-	for _, e := range r.action.root.children {
+	for _, e := range s.fields {
 		if e.shape == mapping && plan.leaves != addLeaves { // a map takes more memory than all other fields
 			e.sharedMaps = map[string]map[string]*string{}
 		}
@@ -189,19 +193,33 @@ func (s *seeker) addAt(row int64) (*action.Add, error) {
 	return s.parseAdd()
 }
 
-// fileAt is like addAt, for a plan with the readerLeaves. It fills an empty file.
-func (s *seeker) fileAt(row int64, file *storedadds.File) error {
-	if err := s.seek(row); err != nil {
-		return err
+// field returns the emitter of a field of the add, or nil if the plan lacks it.
+func (s *seeker) field(name string) *emitter {
+	for _, e := range s.fields {
+		if e.node != nil && e.node.Name == name {
+			return e
+		}
 	}
-	if s.typed {
-		return s.decodeFile(file, nil)
+	return nil
+}
+
+// leaf returns the cursor of a leaf below the add, or nil if the plan lacks it.
+func (s *seeker) leaf(path ...string) *cursor { return s.action.cursor(s.root.Find(path...)) }
+
+// enterField advances only the columns of one field to a row, and reports whether it has a value there.
+func (s *seeker) enterField(e *emitter, row int64) (bool, error) {
+	if level, err := e.first.levelAt(row); err != nil || level < e.node.Def {
+		return false, err
 	}
-	add, err := s.parseAdd()
-	if err == nil {
-		*file = storedadds.FileOf(add)
+	if err := seekAll(e.all, row); err != nil {
+		return false, err
 	}
-	return err
+	if e == s.vectorField {
+		if err := seekAll(s.forVectors, row); err != nil {
+			return false, err
+		}
+	}
+	return e.enter()
 }
 
 // parseAdd ends the current row, whatever the types of the columns.

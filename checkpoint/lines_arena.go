@@ -4,7 +4,7 @@ import "strings"
 
 // A value that a caller keeps also keeps its block alive. So blocks are small, and refer to no other memory.
 const (
-	blockTextBytes = 2 << 10
+	blockTextBytes = 4 << 10
 	blockNumbers   = 32
 )
 

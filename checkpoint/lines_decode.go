@@ -9,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -57,72 +56,51 @@ func (e *emitter) holds(physical leaf.Physical, logical leaf.Logical) bool {
 	return e.shape == single && n.Physical == physical && (n.Logical == logical || n.Logical == leaf.Plain)
 }
 
-// decodeFile ends the current row of a reader whose columns have addType. It stores the readerFields in file, and all
-// others in rest, which may be nil if the reader has no others.
-func (r *rowReader) decodeFile(file *storedadds.File, rest *action.Add) error {
+// isTyped reports whether the columns of a reader of adds have addType.
+func (r *rowReader) isTyped() bool { return r.action.root == nil || r.action.root.hasType(addType) }
+
+var errInvalidPath = corrupt("a path isn't valid UTF-8")
+
+// decodeAdd ends the current row of a reader whose columns have addType.
+func (r *rowReader) decodeAdd() (*action.Add, error) {
+	add := &action.Add{DataChange: true} // the default of the parser
 	hasPath := false
 	err := r.action.root.eachField(func(e *emitter) (err error) {
-		if e.shape == statistics { // it may lack a node
-			return e.decodeRest(rest)
+		if e.isStats() { // it may lack a node
+			text, err := e.statsText()
+			add.Stats = string(text)
+			return err
 		}
 		switch c := e.first; e.node.Name {
 		case "path":
-			file.Path = c.takeString()
+			add.Path = c.takeString()
 			hasPath = true
 		case "partitionValues":
-			file.PartitionValues, err = e.decodeMap()
+			add.PartitionValues, err = e.decodeMap()
 		case "size":
-			file.Size = c.takeBits()
+			add.Size = c.takeBits()
+		case "modificationTime":
+			add.ModificationTime = c.takeBits()
+		case "dataChange":
+			add.DataChange = c.takeBits() != 0
+		case "tags":
+			add.Tags, err = e.decodeMap()
 		case "deletionVector":
-			file.DeletionVector, err = e.decodeVector()
+			add.DeletionVector, err = e.decodeVector()
 		case "baseRowId":
-			file.BaseRowID = c.takeOptional()
+			add.BaseRowID = c.takeOptional()
 		case "defaultRowCommitVersion":
-			file.DefaultRowCommitVersion = c.takeOptional()
+			add.DefaultRowCommitVersion = c.takeOptional()
+		case "clusteringProvider":
+			add.ClusteringProvider = new(c.takeString())
 		default:
-			err = e.decodeRest(rest)
+			add.Fields, err = e.appendUnknown(add.Fields)
 		}
 		return err
 	})
 	if err == nil && !hasPath {
-		err = r.path.fail(corrupt("a path isn't valid UTF-8"))
+		err = r.path.fail(errInvalidPath)
 	}
-	return err
-}
-
-// decodeRest consumes a field of an add that isn't among the readerFields.
-func (e *emitter) decodeRest(add *action.Add) (err error) {
-	if e.isStats() {
-		text, err := e.statsText()
-		add.Stats = string(text)
-		return err
-	}
-	switch c := e.first; e.node.Name {
-	case "modificationTime":
-		add.ModificationTime = c.takeBits()
-	case "dataChange":
-		add.DataChange = c.takeBits() != 0
-	case "tags":
-		add.Tags, err = e.decodeMap()
-	case "clusteringProvider":
-		add.ClusteringProvider = new(c.takeString())
-	default:
-		add.Fields, err = e.appendUnknown(add.Fields)
-	}
-	return err
-}
-
-// decodeAdd is like decodeFile, but returns all fields together.
-func (r *rowReader) decodeAdd() (*action.Add, error) {
-	add := &action.Add{DataChange: true} // the default of the parser
-	var file storedadds.File
-	err := r.decodeFile(&file, add)
-	add.Path = file.Path
-	add.Size = file.Size
-	add.PartitionValues = file.PartitionValues
-	add.DeletionVector = file.DeletionVector
-	add.BaseRowID = file.BaseRowID
-	add.DefaultRowCommitVersion = file.DefaultRowCommitVersion
 	return add, err
 }
 
@@ -161,7 +139,7 @@ func (r *rowReader) decodeRemove() (*action.Remove, error) {
 		return err
 	})
 	if err == nil && !hasPath {
-		err = r.path.fail(corrupt("a path isn't valid UTF-8"))
+		err = r.path.fail(errInvalidPath)
 	}
 	return remove, err
 }

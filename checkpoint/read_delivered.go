@@ -46,12 +46,10 @@ func (d *delivered) add(p *piece) {
 	}
 }
 
-// track makes a scan decode some fields of its survivors, if it has lines and no Left, and record what it delivers. It
-// returns [Checkpoint.eachDelivered] for that record.
-func (c *Checkpoint) track(s *Scan, f storedadds.Fields) func(context.Context, func(path, vector []byte)) error {
-	if s.Stats.Lines && s.Left == nil {
-		s.fields = f
-	}
+// track makes a scan read some fields of its survivors, and record what it delivers. It returns
+// [Checkpoint.eachDelivered] for that record.
+func (c *Checkpoint) track(s *Scan, r storedadds.Request) func(context.Context, func(path, vector []byte)) error {
+	s.request = r
 	d := new(delivered)
 	s.delivered = d
 	return func(ctx context.Context, visit func(path, deletionVector []byte)) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
@@ -19,10 +18,8 @@ type rowGroup struct {
 // most a bit for each row.
 type lateLines struct {
 	rowGroup
-	call    *call
-	at      places
-	decoded []*action.Add     // nil unless all fields were announced
-	files   []storedadds.File // nil unless the fields for readers were announced
+	call *call
+	at   places
 }
 
 var _ storedadds.Source = (*lateLines)(nil)
@@ -46,14 +43,3 @@ func (l *lateLines) Context() context.Context { return l.call.context() }
 func (l *lateLines) Select(adds []int) storedadds.Selection {
 	return &storedRows{rowGroup: l.rowGroup, rows: l.at.rows(nil, adds)}
 }
-
-// Decoded implements [storedadds.Source].
-func (l *lateLines) Decoded(add int) *action.Add {
-	if l.decoded == nil {
-		return nil
-	}
-	return l.decoded[add]
-}
-
-// Files implements [storedadds.Source].
-func (l *lateLines) Files() []storedadds.File { return l.files }

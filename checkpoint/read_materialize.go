@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"slices"
 	"unsafe"
 
@@ -14,86 +15,103 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
-// This file has the last step, late materialization. It reads the paths of the adds that are left, or these adds as a
-// whole. It leaves out the ones that a later commit has replaced.
+// This file has the last step, late materialization. It reads the paths of the adds that are left, or the fields that
+// the caller has requested. It leaves out the adds that a later commit has replaced.
 
-// readsAllPaths reports whether the scan reads the paths of all adds that it doesn't prune by footers and pages. A
-// caller that counts adds needs that, too, because any of them may be dead.
-func (s *Scan) readsAllPaths() bool {
-	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.readsPaths()
+// materializes reports whether the scan has this step.
+func (s *Scan) materializes() bool { return s.Seen != nil || s.Paths || s.decodesAdds() }
+
+// materializesAll reports whether the step reads all adds that the scan doesn't prune by footers and pages. A caller
+// that counts adds needs that, too, because any of them may be dead.
+func (s *Scan) materializesAll() bool {
+	return s.Seen != nil && s.Left != nil || s.Prune == nil && s.materializes()
 }
 
-// decodesAdds reports whether the last step decodes more of each add than its identity.
-func (s *Scan) decodesAdds() bool { return s.fields != storedadds.NoFields }
+// decodesAdds reports whether the caller has requested some fields.
+func (s *Scan) decodesAdds() bool { return s.request.Fields != 0 }
 
-// readsPaths reports whether the scan reads any paths.
-func (s *Scan) readsPaths() bool { return s.Seen != nil || s.Paths || s.decodesAdds() }
+// decodesWhole reports whether the caller has requested whole adds.
+func (s *Scan) decodesWhole() bool { return s.request.Fields.Has(storedadds.Whole) }
+
+// readsPaths reports whether the step reads any paths.
+func (s *Scan) readsPaths() bool {
+	return s.Seen != nil || s.Paths || s.request.Fields.Has(storedadds.Path|storedadds.Whole)
+}
 
 // dropsExcluded reports whether the adds that Prune excludes must leave their batches. Without its path, such an add
 // can't be told from a dead one.
-func (s *Scan) dropsExcluded() bool { return (s.Seen != nil || s.decodesAdds()) && !s.readsAllPaths() }
+func (s *Scan) dropsExcluded() bool {
+	return (s.Seen != nil || s.decodesAdds()) && s.Left == nil && !s.materializesAll() && !s.request.AllRows
+}
 
-// addsToMaterialize returns the adds whose paths are read.
+// isMaterialized reports whether the step has read a selection.
+func (s *selection) isMaterialized() bool { return s.paths != nil || s.columns != nil }
+
+// addsToMaterialize returns the adds that the step reads.
 func (p *piece) addsToMaterialize(s *selection) []int {
 	switch {
-	case s.paths != nil || s.adds != nil || s.files != nil || !p.scan.readsPaths():
+	case s.isMaterialized() || !p.scan.materializes():
 		return nil
-	case p.scan.readsAllPaths():
+	case p.scan.materializesAll():
 		return firstNumbers(s.batch.Len())
 	}
 	return listBits(s.kept)
 }
 
-// materialize reads what the caller needs of some adds, and drops the adds that Seen reports.
+// materialize reads what the caller needs of some adds, and drops the adds that Seen reports. After an error, the
+// selection is unchanged.
 func (p *piece) materialize(s *selection, adds []int, r *seeker) (err error) {
-	switch {
-	case len(adds) == 0:
-	case p.scan.fields == storedadds.AllFields:
-		s.adds, err = p.readAdds(s, adds, r)
-	case p.scan.fields == storedadds.ReaderFields:
-		s.files, err = p.readFiles(s, adds, r)
-	default:
-		s.paths, err = p.readPaths(s, adds, r)
+	if len(adds) == 0 {
+		return nil
 	}
-	return err
-}
-
-// readAdds materializes whole adds. Each is allocated by itself, so that it doesn't keep the statistics of others
-// alive.
-func (p *piece) readAdds(s *selection, adds []int, r *seeker) ([]*action.Add, error) {
-	whole := make([]*action.Add, 0, len(adds))
-	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
-		add, err := r.addAt(row)
-		whole = append(whole, add)
+	left := &survivors{adds: adds, rows: r.nextRows(len(adds))}
+	var paths arrow.Array
+	var columns *storedadds.Columns
+	if p.scan.decodesAdds() {
+		columns, err = p.readFields(left, r)
+	} else {
+		paths, err = p.readPaths(left, r)
+	}
+	if err != nil {
 		return err
-	})
-	if err != nil {
-		return nil, err
 	}
-	return whole, nil
+	if p.scan.Seen != nil { // all adds of the batch were read: settle has dropped any others
+		p.countDead(s, left.adds)
+		s.keepOnly(left.adds)
+		s.kept = bitset.Range(0, len(left.adds))
+	}
+	if columns != nil {
+		columns.Places = nil
+		if columns.Len < s.batch.Len() {
+			columns.Places = left.adds
+		}
+	}
+	s.paths, s.columns = paths, columns
+	return nil
 }
 
-// readFiles materializes the fields that a listing returns.
-func (p *piece) readFiles(s *selection, adds []int, r *seeker) ([]storedadds.File, error) {
-	files := make([]storedadds.File, 0, len(adds))
-	err := p.keepLive(s, adds, r, func(row int64, _ []byte) error {
-		files = files[:len(files)+1]
-		return r.fileAt(row, &files[len(files)-1])
-	})
-	if err != nil {
-		return nil, err
+// survivors are some adds of a selection, and their rows in the row group.
+type survivors struct {
+	adds []int
+	rows []int64
+}
+
+// keep drops all survivors but some.
+func (s *survivors) keep(indexes []int) {
+	if len(indexes) < len(s.adds) {
+		s.adds = storedadds.Take(s.adds, indexes)
+		s.rows = storedadds.Take(slices.Clone(s.rows), indexes) // the seeker still needs the old list
 	}
-	return files, nil
 }
 
 // readPaths materializes only the paths.
-func (p *piece) readPaths(s *selection, adds []int, r *seeker) (arrow.Array, error) {
+func (p *piece) readPaths(left *survivors, r *seeker) (arrow.Array, error) {
 	paths := array.NewBinaryBuilder(p.scan.memory, p.group.pathType())
 	defer paths.Release()
-	err := p.keepLive(s, adds, r, func(_ int64, path []byte) error {
+	live, err := p.eachLive(left.rows, r, nil, func(_ int, path []byte) error {
 		if paths.Len() == 0 {
-			paths.Reserve(len(adds))
-			paths.ReserveData(p.group.roomForPaths(len(adds), path))
+			paths.Reserve(len(left.rows))
+			paths.ReserveData(p.group.roomForPaths(len(left.rows), path))
 		}
 		paths.Append(path)
 		return nil
@@ -101,23 +119,31 @@ func (p *piece) readPaths(s *selection, adds []int, r *seeker) (arrow.Array, err
 	if err != nil {
 		return nil, err
 	}
+	left.keep(live)
 	return paths.NewArray(), nil
 }
 
-// keepLive drops the adds that Seen reports, and visits the others. It overwrites the list of adds. After an
-// error, the selection is unchanged.
-func (p *piece) keepLive(s *selection, adds []int, r *seeker, visit func(row int64, path []byte) error) error {
-	live := adds[:0]
+// eachLive visits the adds in some rows that Seen doesn't report, and returns their indexes. vectors is nil unless the
+// seeker has read the deletion vectors of these rows before.
+func (p *piece) eachLive(
+	rows []int64, r *seeker, vectors *storedadds.Sparse[*action.DeletionVector], visit func(i int, path []byte) error,
+) (live []int, _ error) {
+	live = make([]int, 0, len(rows))
 	pathBytes := 0
-	for i, row := range r.nextRows(len(adds)) {
+	for i, row := range rows {
 		path, err := r.pathAt(row)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if seen := p.scan.Seen; seen != nil {
-			vector, err := r.vectorAt(row)
+			var vector []byte
+			if vectors == nil {
+				vector, err = r.vectorAt(row)
+			} else if v := vectors.At(i); v != nil {
+				vector = []byte(v.UniqueID())
+			}
 			if err != nil {
-				return err
+				return nil, err
 			}
 			if seen(path, vector) {
 				continue
@@ -125,20 +151,14 @@ func (p *piece) keepLive(s *selection, adds []int, r *seeker, visit func(row int
 		}
 		pathBytes += len(path)
 		if pathBytes > maxBatchText {
-			return r.path.fail(corrupt("paths of more than %d bytes in one batch", maxBatchText))
+			return nil, r.path.fail(corrupt("paths of more than %d bytes in one batch", maxBatchText))
 		}
-		live = append(live, adds[i])
-		if err := visit(row, path); err != nil {
-			return err
+		live = append(live, i)
+		if err := visit(i, path); err != nil {
+			return nil, err
 		}
 	}
-	// With Seen or whole adds, all adds of the batch were read: settle has dropped any others.
-	if p.scan.Seen != nil {
-		p.countDead(s, live)
-		s.keepOnly(live)
-		s.kept = bitset.Range(0, len(live))
-	}
-	return nil
+	return live, nil
 }
 
 // pathBytes returns the memory of an average path, by the footer.
@@ -180,7 +200,11 @@ func (p *piece) batches() (batches []*colstats.Batch) {
 	}
 	pathPages := p.newPathPages()
 	for _, s := range p.selections {
-		batches = append(batches, p.batchOf(s, pathPages))
+		b := p.batchOf(s, pathPages)
+		if p.scan.decodesAdds() {
+			batchOps.SetColumns(b, cmp.Or(s.columns, new(storedadds.Columns)))
+		}
+		batches = append(batches, b)
 	}
 	return batches
 }
@@ -199,9 +223,7 @@ func (p *piece) batchOf(s *selection, pathPages *ahead.Partial) *colstats.Batch 
 		files.Path = s.paths
 	}
 	if p.scan.Stats.Lines {
-		files.LateLines = &lateLines{
-			rowGroup: p.group.id(), call: p.scan.call, at: s.at, decoded: s.adds, files: s.files,
-		}
+		files.LateLines = &lateLines{rowGroup: p.group.id(), call: p.scan.call, at: s.at}
 	}
 	return batchOps.WithFiles(s.batch, &files)
 }

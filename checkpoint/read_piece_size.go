@@ -33,7 +33,7 @@ func (c *Checkpoint) workerShare() int64 {
 // only if the group is large, or exceeds the share of a worker.
 func (g *groupPlan) divisible(share int64) bool {
 	isLarge := g.rowBytes*g.rows > 2*pieceBytes || g.rows > pieceGrows*maxPieceRows
-	return !g.readsMap() || g.scan.readsAllPaths() || isLarge || g.rows > share
+	return !g.readsMap() || g.scan.materializesAll() || isLarge || g.rows > share
 }
 
 // pieceEnd returns where a piece of about the given number of rows ends. It is shorter if the rows are large, and ends
@@ -47,7 +47,7 @@ func (g *groupPlan) pieceEnd(from, rows int64) int64 {
 		rowBytes, _ := g.largest.RowBytes(g.rows)
 		pageBytes := cmp.Or(g.largest.PageBytes(), mostPageBytes)
 		rows = min(max(g.pieceRows(), pageBytes/rowBytes), maxPieceRows)
-		if g.scan.readsAllPaths() {
+		if g.scan.materializesAll() {
 			rows = min(rows, g.maxMaterialized())
 		}
 		return from + rows
@@ -91,7 +91,7 @@ func (g *groupPlan) pieceRows() int64 {
 	)
 	rows := max(firstPieceRows, pieceBytes/g.rowBytes)
 	switch {
-	case g.file.remote != nil && g.scan.readsAllPaths():
+	case g.file.remote != nil && g.scan.materializesAll():
 		return min(rows, g.maxMaterialized())
 	case g.file.remote != nil:
 		return rows

@@ -275,7 +275,7 @@ func (g *groupPlan) reads() []*leaf.Node {
 	if g.readsTexts() {
 		nodes = append(nodes, g.stats)
 	}
-	if g.scan.readsAllPaths() && !slices.Contains(nodes, g.path) {
+	if g.scan.materializesAll() && g.scan.readsPaths() && !slices.Contains(nodes, g.path) {
 		nodes = append(nodes, g.path)
 	}
 	return nodes

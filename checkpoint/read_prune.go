@@ -39,7 +39,7 @@ func (r *region) complete(n *leaf.Node) bool {
 
 // prune finds the row groups that may hold a surviving add. It returns a bitmap over groups, or nil for all groups.
 func (p *parquetFile) prune(s *Scan, groups []*groupPlan) ([]uint64, error) {
-	if s.Prune == nil || len(s.Layout.Demands) == 0 {
+	if !s.prunesRegions() {
 		return nil, nil
 	}
 	regions := make([]region, len(groups))
@@ -52,7 +52,7 @@ func (p *parquetFile) prune(s *Scan, groups []*groupPlan) ([]uint64, error) {
 // prunePages uses the page index to find the rows of a row group that may hold a surviving add. It returns regions and
 // a bitmap over them, or no regions if all rows may hold one.
 func (p *parquetFile) prunePages(s *Scan, g *groupPlan) ([]region, []uint64, error) {
-	if s.Prune == nil || len(s.Layout.Demands) == 0 || g.readsMap() {
+	if !s.prunesRegions() || g.readsMap() {
 		return nil, nil, nil
 	}
 	pages := map[*leaf.Node][]leaf.Page{}

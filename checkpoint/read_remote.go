@@ -42,7 +42,7 @@ func (c *Checkpoint) stage(
 			fetch := func(ctx context.Context, p *piece) (*piece, error) { return p.fetch(ctx, f, plan) }
 			work := func(ctx context.Context, p *piece) error {
 				// A finished piece keeps its weight until it leaves an idle stage. More of them would only take memory.
-				if p.pages.idle && p.hasPaths() {
+				if p.pages.idle && p.isMaterialized() {
 					return nil
 				}
 				defer p.pages.release()
@@ -66,10 +66,10 @@ func (c *Checkpoint) stage(
 	}
 }
 
-// hasPaths reports whether the last step has read the paths of all selections, as it may do in the first stage.
-func (p *piece) hasPaths() bool {
-	lacksPaths := func(s *selection) bool { return s.paths == nil }
-	return len(p.selections) > 0 && !slices.ContainsFunc(p.selections, lacksPaths)
+// isMaterialized reports whether the last step has read all selections, as it may do in the first stage.
+func (p *piece) isMaterialized() bool {
+	isUnread := func(s *selection) bool { return !s.isMaterialized() }
+	return len(p.selections) > 0 && !slices.ContainsFunc(p.selections, isUnread)
 }
 
 // fetch requests the pages of a piece, or of its beginning. It returns the rest even with an error.
@@ -172,6 +172,9 @@ func (p *piece) bytes() (n int64) {
 		n += s.batch.Bytes() + 8*int64(len(s.kept)+len(s.at.marked))
 		if s.paths != nil {
 			n += int64(s.paths.Data().SizeInBytes())
+		}
+		if s.columns != nil {
+			n += int64(s.columns.Len) * p.group.materializedBytes()
 		}
 	}
 	return n

@@ -49,10 +49,10 @@ type Scan struct {
 
 	c          *Checkpoint
 	call       *call
-	delivered  *delivered        // records what was yielded or given to Left; may be nil
-	fields     storedadds.Fields // of the adds that survive
-	memory     memory.Allocator  // recycles the memory of batches
-	lateMisses []atomic.Uint32   // by demand: consecutive batches with too many adds left to read single rows
+	delivered  *delivered         // records what was yielded or given to Left; may be nil
+	request    storedadds.Request // for the adds that survive
+	memory     memory.Allocator   // recycles the memory of batches
+	lateMisses []atomic.Uint32    // by demand: consecutive batches with too many adds left to read single rows
 }
 
 // partitioned reports whether the scan demands a partition column.
@@ -62,6 +62,11 @@ func (s *Scan) partitioned() bool {
 
 // prunesPartitions reports whether partition values may exclude adds before their statistics are read.
 func (s *Scan) prunesPartitions() bool { return s.Prune != nil && s.partitioned() }
+
+// prunesRegions reports whether Prune may exclude whole row groups and pages.
+func (s *Scan) prunesRegions() bool {
+	return s.Prune != nil && len(s.Layout.Demands) > 0 && !s.request.AllRows
+}
 
 // A Left receives the adds that pruning excludes, for callers that count adds. It costs the leaves of its layout. If
 // the layout is empty and there is no Seen, it costs nothing, because the footer has the number of adds.
@@ -264,6 +269,7 @@ func (t *textFile) batches(s *Scan, lines []textAction) (_ []*colstats.Batch, er
 	b := colstats.NewBuilder(s.Layout, s.Stats)
 	defer b.Close()
 	var line colstats.Line
+	var live []textAction
 	for _, a := range lines {
 		if a.kind != colstats.AddLine {
 			continue
@@ -275,11 +281,39 @@ func (t *textFile) batches(s *Scan, lines []textAction) (_ []*colstats.Batch, er
 		if s.Seen != nil && s.Seen(line.Path, line.DeletionVector) {
 			b.DropLast()
 			s.Report.Dead.Add(1)
+			continue
 		}
+		live = append(live, a)
 	}
 	if b.Len() == 0 {
 		b.Flush().Release()
 		return nil, nil
 	}
-	return []*colstats.Batch{b.Flush()}, nil
+	batch := b.Flush()
+	if err := t.setColumns(s, batch, live); err != nil {
+		batch.Release()
+		return nil, err
+	}
+	return []*colstats.Batch{batch}, nil
+}
+
+// setColumns gives the batch of some adds the fields that the scan's caller has requested.
+func (t *textFile) setColumns(s *Scan, batch *colstats.Batch, adds []textAction) error {
+	if !s.decodesAdds() {
+		return nil
+	}
+	lines := make([][]byte, len(adds))
+	for i, a := range adds {
+		lines[i] = a.text
+	}
+	var kept []uint64
+	if s.Prune != nil {
+		kept = s.Prune(batch)
+	}
+	columns, invalid, err := storedadds.FromLines(lines, kept, s.request.Fields)
+	if err != nil {
+		return t.fail(adds[invalid].line, corrupt("%v", err))
+	}
+	batchOps.SetColumns(batch, columns)
+	return nil
 }

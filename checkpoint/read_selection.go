@@ -6,7 +6,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
@@ -23,9 +22,8 @@ type selection struct {
 	needsText []uint64 // their statistics have yet to be read from text; nil if there are none
 
 	// The last step sets one of these for the kept adds.
-	paths arrow.Array
-	adds  []*action.Add     // only if they were announced; an add is nil if it must be read from a line
-	files []storedadds.File // only if they were announced
+	paths   arrow.Array
+	columns *storedadds.Columns
 }
 
 func (s *selection) release() {
@@ -99,10 +97,10 @@ func (p *piece) narrow(s *selection, after step) {
 	s.kept = kept
 }
 
-// settle ends a step that has read statistics. A scan that reads paths finds the survivors now. Any other leaves that
+// settle ends a step that has read statistics. A scan that materializes finds the survivors now. Any other leaves that
 // to the caller of Batches, which evaluates the adds anyway.
 func (p *piece) settle(s *selection, after step) {
-	if p.scan.Prune == nil || !p.scan.readsPaths() {
+	if p.scan.Prune == nil || !p.scan.materializes() {
 		return
 	}
 	p.narrow(s, after)

@@ -5,14 +5,16 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // This file splits a piece between two steps, once it is known how many of its adds are left.
 
-// readerAddBytes is about the memory of an add with the readerFields, apart from its path.
-const readerAddBytes = 200
+// These are about the memory of an add's fields apart from its path: of only numbers, and of any.
+const (
+	numbersBytes = 32
+	fieldsBytes  = 200
+)
 
 // maxWholeAdds is how many whole adds a piece should decode. Fewer would read the pages at the cuts too often.
 const maxWholeAdds = 1 << 14
@@ -20,14 +22,21 @@ const maxWholeAdds = 1 << 14
 // maxMaterialized returns how many adds of a piece the last step should materialize. The step may take up to twice as
 // many. The size of the pages is a poor guide: paths often compress to almost nothing.
 func (g *groupPlan) maxMaterialized() int64 {
-	bytes := g.pathBytes()
-	switch g.scan.fields {
-	case storedadds.AllFields:
+	if g.scan.decodesWhole() {
 		return maxWholeAdds
-	case storedadds.ReaderFields:
-		bytes += readerAddBytes
 	}
-	return max(firstPieceRows, pieceBytes/bytes)
+	return max(firstPieceRows, pieceBytes/g.materializedBytes())
+}
+
+// materializedBytes estimates the memory of an add's path, or of its requested fields.
+func (g *groupPlan) materializedBytes() int64 {
+	switch {
+	case !g.scan.readsPaths():
+		return numbersBytes
+	case g.scan.decodesAdds():
+		return g.pathBytes() + fieldsBytes
+	}
+	return g.pathBytes()
 }
 
 // materializedAtOnce returns the prefix of rows that one piece may materialize. If possible, the prefix ends at a page

@@ -20,7 +20,7 @@ type pieceStream = func(context.Context) iter.Seq2[*piece, error]
 
 // A rowStep reads some leaves in some rows.
 type rowStep struct {
-	leaves leafSet
+	mode fetchMode
 	// wanted returns the adds of a selection that the step has yet to read. It returns none once read has succeeded.
 	wanted func(*piece, *selection) []int
 	// wantsAll reports whether the step requests all adds of a row group, without waiting for the steps before it.
@@ -31,30 +31,35 @@ type rowStep struct {
 
 // plan returns where the leaves are that the step reads for a piece.
 func (s rowStep) plan(ctx context.Context, p *piece) (*fetchPlan, error) {
-	return p.group.id().plan(ctx, fetchMode{leaves: s.leaves})
+	return p.group.id().plan(ctx, s.mode)
 }
 
 // rowSteps returns the steps after the first one.
 func (s *Scan) rowSteps() []rowStep {
 	texts := rowStep{
-		leaves: textLeaves, wanted: (*piece).addsToParse, read: (*piece).parseTexts,
+		mode: fetchMode{leaves: textLeaves}, wanted: (*piece).addsToParse, read: (*piece).parseTexts,
 		wantsAll: func(g *groupPlan) bool { return g.readsTexts() && !g.scan.prunesPartitions() },
 	}
-	files := rowStep{
-		leaves: pathLeaves, wanted: (*piece).addsToMaterialize, read: (*piece).materialize,
-		wantsAll: func(g *groupPlan) bool { return g.scan.readsAllPaths() && !g.scan.decodesAdds() && !g.defersPaths },
-	}
-	switch {
-	case !s.readsPaths():
+	if !s.materializes() {
 		return []rowStep{texts}
-	case s.fields == storedadds.AllFields:
-		files.leaves = addLeaves
-	case s.fields == storedadds.ReaderFields:
-		files.leaves = readerLeaves
-	case s.Seen != nil:
-		files.leaves = identityLeaves
+	}
+	files := rowStep{
+		mode: s.lastMode(), wanted: (*piece).addsToMaterialize, read: (*piece).materialize,
+		wantsAll: func(g *groupPlan) bool { return g.scan.materializesAll() && !g.scan.decodesWhole() && !g.defersPaths },
 	}
 	return []rowStep{texts, files}
+}
+
+// lastMode returns the leaves that the last step reads.
+func (s *Scan) lastMode() fetchMode {
+	if s.decodesWhole() {
+		return fetchMode{leaves: addLeaves}
+	}
+	mode := fetchMode{leaves: fieldLeaves, fields: s.request.Fields, identities: s.Seen != nil}
+	if !s.decodesAdds() {
+		mode.fields = storedadds.Path
+	}
+	return mode
 }
 
 // run reads pieces in parallel, and yields them in order. The caller releases them.
@@ -135,7 +140,7 @@ func (c *Checkpoint) readRows(ctx context.Context, p *piece, step rowStep) error
 	if !p.readsGroup() {
 		return nil
 	}
-	mode := fetchMode{leaves: step.leaves}
+	mode := step.mode
 	err := c.tryRows(ctx, p, step, mode)
 	if mayBeWrongIndex(err) {
 		mode.withoutIndex = true

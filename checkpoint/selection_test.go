@@ -173,18 +173,19 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 	t.Helper()
 	s.Layout, s.Stats.Lines = p.Layout(), true
 	var adds []*action.Add
-	replayOps.Track(c, &s, storedadds.AllFields)
+	replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.Whole})
 	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stored := storedadds.Adds(b.Adds()).Stored()
-		for row := range colstats.EachSet(p.Prune()(b)) {
-			if stored != nil && stored.Decoded(row) != nil {
-				adds = append(adds, stored.Decoded(row))
+		columns := batchOps.Columns(b)
+		columns.KeepRows(p.Prune()(b))
+		for i, add := range columns.Adds {
+			if add != nil {
+				adds = append(adds, add)
 				continue
 			}
-			lines, err := b.Lines([]int{row})
+			lines, err := b.Lines([]int{columns.Row(i)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -356,7 +357,7 @@ func TestAPathOutsideTheTableIsNeverReturned(t *testing.T) {
 	p := compile(t, lateTable(t), fmt.Sprint("id = ", strange*7919%rows))
 	for _, s := range []checkpoint.Scan{{Paths: true}, {Seen: everyThird}, {Stats: colstats.Options{Lines: true}}} {
 		s.Layout, s.Prune = p.Layout(), p.Prune()
-		replayOps.Track(c, &s, storedadds.AllFields)
+		replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.Whole})
 		if err := iterationError(c.Batches(t.Context(), s)); !errors.Is(err, action.ErrOutside) {
 			t.Errorf("%+v: %v", s, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
@@ -84,15 +85,23 @@ func variedMap(rng *rand.Rand, keys int) []map[string]any {
 // listedFiles selects files as a listing does.
 func listedFiles(
 	t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program, seen checkpoint.Seen,
-) (files []storedadds.File) {
+) (files []action.Add) {
 	t.Helper()
 	s := checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Seen: seen, Stats: colstats.Options{Lines: true}}
-	replayOps.Track(c, &s, storedadds.ReaderFields)
+	replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.ReaderFields})
 	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files = append(files, storedadds.Adds(b.Adds()).Stored().Files()...)
+		files = appendFiles(files, batchOps.Columns(b))
+	}
+	return files
+}
+
+func appendFiles(files []action.Add, c *storedadds.Columns) []action.Add {
+	for i := range c.Len {
+		files = append(files, action.Add{})
+		c.Fill(&files[len(files)-1], i)
 	}
 	return files
 }
@@ -132,10 +141,7 @@ func checkFields(t *testing.T, c *checkpoint.Checkpoint, sql string, seen checkp
 	if got := survivingAdds(t, c, p, checkpoint.Scan{Seen: seen, Prune: p.Prune()}); !reflect.DeepEqual(got, adds) {
 		t.Errorf("%s: %d whole adds differ from the %d lines", sql, len(got), len(adds))
 	}
-	var files []storedadds.File
-	for _, add := range adds {
-		files = append(files, storedadds.FileOf(add))
-	}
+	files := appendFiles(nil, storedadds.FromAdds(adds, storedadds.ReaderFields))
 	if got := listedFiles(t, c, p, seen); !reflect.DeepEqual(got, files) {
 		t.Errorf("%s: %d files differ from the %d lines", sql, len(got), len(files))
 	}
@@ -146,7 +152,7 @@ func TestListedFilesShareSmallAllocations(t *testing.T) {
 	store := variedTable(t, rand.New(rand.NewPCG(1, 2)), rows, arrow.PrimitiveTypes.Int64)
 	c := opened(t, byArrow(t, store, rows))
 	p := compile(t, lateTable(t), "true")
-	var files []storedadds.File
+	var files []action.Add
 	allocations := testing.AllocsPerRun(1, func() { files = listedFiles(t, c, p, nil) })
 	if allocations > float64(len(files))/2 {
 		t.Errorf("%.0f allocations for %d files", allocations, len(files))

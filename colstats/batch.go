@@ -12,6 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // A Batch holds the facts for a layout's demands in up to [MaxBatchLen] files, in log order. It is immutable and safe
@@ -26,6 +28,8 @@ type Batch struct {
 	mem    memory.Allocator
 	refs   atomic.Int64
 	owner  *Batch // the batch that owns the paths and lines, if that is another one
+
+	columns *storedadds.Columns // nil unless the scan was asked for some fields
 
 	once   sync.Once
 	record arrow.RecordBatch

@@ -3,6 +3,7 @@ package colstats
 import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 func init() {
@@ -10,6 +11,9 @@ func init() {
 		Take:      (*Batch).take,
 		Refined:   (*Batch).refined,
 		WithFiles: (*Batch).withFiles,
+
+		Columns:    func(b *Batch) *storedadds.Columns { return b.columns },
+		SetColumns: func(b *Batch, c *storedadds.Columns) { b.columns = c },
 	})
 	bridge.Register(bridge.KeptFacts[Batch, Layout, Facts, Keys]{
 		BatchOf: batchOfKept,

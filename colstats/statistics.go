@@ -15,9 +15,9 @@ type Statistics []byte
 // "minValues". The column is given by its physical name. Value returns nil if the value is missing or the text isn't a
 // JSON object. It also returns nil if one of the names is a duplicate, because readers disagree on which one counts.
 func (s Statistics) Value(member string, column ...string) []byte {
-	value, _ := s.member(member)
+	value, _ := jsonscan.Member(s, member)
 	for _, name := range column {
-		value, _ = value.member(name)
+		value, _ = jsonscan.Member(value, name)
 	}
 	return value
 }
@@ -28,7 +28,7 @@ func (s Statistics) NumRecords() (n int64, ok bool) { return count(s.Value("numR
 // NullCount returns the number of rows that are NULL in a column, given by its physical name. ok is false if the number
 // is missing or not a count, or if bounds are wide: then the number may include deleted rows.
 func (s Statistics) NullCount(column ...string) (n int64, ok bool) {
-	if tight, unique := s.member("tightBounds"); !unique ||
+	if tight, unique := jsonscan.Member(s, "tightBounds"); !unique ||
 		tight != nil && string(tight) != "true" && string(tight) != "null" {
 		return 0, false
 	}
@@ -38,23 +38,6 @@ func (s Statistics) NullCount(column ...string) (n int64, ok bool) {
 func count(value []byte) (n int64, ok bool) {
 	n, ok = valuetext.Int(value)
 	return n, ok && n >= 0
-}
-
-// member returns a member of a JSON object, or nil if it is missing. unique is false, and the value nil, if the name is
-// a duplicate or the text is not a JSON object.
-func (s Statistics) member(name string) (value Statistics, unique bool) {
-	times := 0
-	end, err := jsonscan.Object(s, jsonscan.Space(s, 0), func(key []byte, start, end int) error {
-		if string(key) == name {
-			value = s[start:end]
-			times++
-		}
-		return nil
-	})
-	if err != nil || times > 1 || jsonscan.Space(s, end) != len(s) {
-		return nil, false
-	}
-	return value, true
 }
 
 // Widen returns a file's statistics with bounds marked as wide, for a file whose rows were deleted after the statistics

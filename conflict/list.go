@@ -88,24 +88,27 @@ func yieldFiles(
 			err = cmp.Or(host.Recovered(recover()), err)
 		}
 	}()
-	return fileindex.List(ctx, s, program, func(file *storedadds.File, verdict vectorized.Verdict) error {
+	visit := func(b *fileindex.Batch) error {
 		waiting = false
-		if !yield(listedFileOf(file, verdict), nil) {
-			return errListStopped
+		for i := range b.Len {
+			if !yield(listedFileOf(b, i), nil) {
+				return errListStopped
+			}
 		}
 		waiting = true
 		return nil
-	})
+	}
+	return fileindex.EachBatch(ctx, s, program, deltalog.BatchOptions{}, storedadds.ReaderFields, visit)
 }
 
-func listedFileOf(file *storedadds.File, verdict vectorized.Verdict) ListedFile {
+func listedFileOf(b *fileindex.Batch, i int) ListedFile {
 	return ListedFile{
-		Path:                    file.Path,
-		Size:                    file.Size,
-		PartitionValues:         file.PartitionValues,
-		DeletionVector:          file.DeletionVector,
-		BaseRowID:               file.BaseRowID,
-		DefaultRowCommitVersion: file.DefaultRowCommitVersion,
-		Verdict:                 verdict,
+		Path:                    b.Paths[i],
+		Size:                    b.Sizes[i],
+		PartitionValues:         b.Partitions.At(i),
+		DeletionVector:          b.Vectors.At(i),
+		BaseRowID:               b.BaseRowIDs.At(i),
+		DefaultRowCommitVersion: b.CommitVersions.At(i),
+		Verdict:                 b.Verdict(i),
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 var (
 	replayOps    = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
+	batchOps     = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
 	selectionOps = bridge.Of[bridge.Selections[colstats.Selection, action.Add]]()
 )
 

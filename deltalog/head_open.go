@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // Head reads the newest state of the table without its files. It reads less than [Log.Snapshot]: if a version checksum
@@ -259,7 +260,7 @@ func (l *Log) changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) 
 			switch line.Kind {
 			case colstats.AddLine, colstats.RemoveLine:
 				err = action.CheckInside(line.Path)
-				change.size = sizeIn(text)
+				change.size = storedadds.SizeIn(text)
 				change.file = fileActionOf(filehash.KeyOf(line.Path, line.DeletionVector), &line)
 			case colstats.CommitInfoLine, colstats.MetadataLine, colstats.ProtocolLine, colstats.TxnLine,
 				colstats.DomainMetadataLine:

@@ -9,6 +9,7 @@ import (
 	"testing/iotest"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // FuzzChunker compares the lines of two commits with those of [action.Texts], wherever chunks and reads end.
@@ -56,7 +57,7 @@ func TestSizeIn(t *testing.T) {
 		`{"remove":{"path":"a","size":null}}`:                  -1,
 		`{"remove":{"path":"size"}}`:                           -1,
 	} {
-		if got := sizeIn([]byte(line)); got != want {
+		if got := storedadds.SizeIn([]byte(line)); got != want {
 			t.Errorf("%s: got %d, want %d", line, got, want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/internal/base/strays"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -209,7 +210,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 			f.hasVectors = f.hasVectors || line.Kind == colstats.AddLine && len(line.DeletionVector) > 0
 			if r.summaryChanges != nil {
 				f.changes = append(f.changes,
-					changingLine{commit: at.commit, kind: line.Kind, size: sizeIn(text), dataChange: line.DataChange})
+					changingLine{commit: at.commit, kind: line.Kind, size: storedadds.SizeIn(text), dataChange: line.DataChange})
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:

@@ -1,13 +1,11 @@
 package deltalog
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // A Size is the number of a table's files, and their total size.
@@ -32,7 +30,7 @@ type fileCounts struct {
 	rewrites                    bool // some add has dataChange false
 }
 
-// count counts an add or remove. size is that of [sizeIn].
+// count counts an add or remove. size is that of [storedadds.SizeIn].
 func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) {
 	sum, unsized := &t.removes, &t.unsizedRemoves
 	if kind == colstats.AddLine {
@@ -44,34 +42,11 @@ func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) 
 	*unsized = *unsized || size < 0
 }
 
-// sizeIn returns the size of the file that an add or remove is about, or -1 if it is missing. The line must be valid.
-func sizeIn(line []byte) int64 {
-	size := int64(-1)
-	member := func(key []byte, start, end int) error {
-		if string(key) != "size" {
-			return nil
-		}
-		if v, err := integer(line[start:end]); err == nil {
-			size = *v
-		}
-		return errStopped // writers put the size before the statistics, which are most of the line
-	}
-	if bytes.HasPrefix(line, []byte(`{"add":{`)) || bytes.HasPrefix(line, []byte(`{"remove":{`)) {
-		_, _ = jsonscan.Object(line, bytes.IndexByte(line, ':')+1, member)
-		return size
-	}
-	_, _ = jsonscan.Object(line, 0, func(_ []byte, start, _ int) error {
-		_, _ = jsonscan.Object(line, start, member)
-		return nil
-	})
-	return size
-}
-
 // fileCounts counts the commit's file actions.
 func (c *Commit) fileCounts() fileCounts {
 	var t fileCounts
 	for _, a := range c.adds {
-		t.count(colstats.AddLine, sizeIn(a.text), a.dataChange)
+		t.count(colstats.AddLine, storedadds.SizeIn(a.text), a.dataChange)
 	}
 	for _, r := range c.Removes {
 		size := int64(-1)
@@ -103,8 +78,8 @@ func (s *Size) after(t fileCounts, operation string) *Size {
 	return &next
 }
 
-// Size counts the files of the snapshot. It reads only what it needs for that, which takes a second or two for every
-// million files.
+// Size counts the files of the snapshot. Of the checkpoint it reads only the sizes, and also the paths if later
+// commits have added or removed files.
 func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
 	err = s.WithFallback(ctx, func(s *Snapshot) (err error) {
 		size, err = s.size(ctx)
@@ -113,30 +88,16 @@ func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
 	return size, err
 }
 
-// count counts the file of an add.
-func (s *Size) count(line []byte) {
-	s.Files++
-	s.Bytes += max(sizeIn(line), 0)
-}
-
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
-	var size Size
-	if s.checkpoint != nil {
-		for line, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.replay.seen()) {
-			if err != nil {
-				return Size{}, errtext.Errorf("deltalog: %w", err)
-			}
-			size.count(line)
-		}
+	var t storedadds.Totals
+	pinned := *s
+	pinned.pinned = true // a verification wants the size by this very checkpoint
+	err := pinned.eachColumns(ctx, storedadds.Size, func(c *storedadds.Columns) error {
+		t.Add(c)
+		return nil
+	})
+	if err != nil {
+		return Size{}, err
 	}
-	for c, err := range s.live(s.replay.adds)(ctx) {
-		if err != nil {
-			return Size{}, err
-		}
-		for _, line := range c.lines() {
-			size.count(line)
-		}
-		c.release()
-	}
-	return size, nil
+	return Size{t.Files, t.Bytes}, nil
 }

@@ -89,7 +89,7 @@ func (s *Snapshot) since(then *Snapshot) (part *Snapshot, mayDiffer func(filehas
 	later.pinned = true // the fallback has all files
 	later.replay = &replay{
 		adds:  slices.Concat(make([]lineSet, first), s.replay.adds[first:]),
-		cache: s.replay.cache, prints: s.replay.prints,
+		cache: s.replay.cache, prints: s.replay.prints, trust: s.replay.trust,
 	}
 	return &later, func(key filehash.Key) bool {
 		at, named := s.replay.last.get(key)
@@ -135,46 +135,29 @@ func (s *Snapshot) tally(
 	ctx context.Context, buckets int64, mayDiffer func(filehash.Key) bool, common storedadds.Totals,
 	visit func(path, vector []byte),
 ) (t tally, err error) {
-	count := func(m *storedadds.Measure) {
-		visit(m.Path, m.Vector)
-		records, known := colstats.Statistics(m.Stats).NumRecords()
-		addTo := func(sum *storedadds.Totals) {
-			sum.Files++
-			sum.Bytes += m.Bytes
-			if known && sum.Rows >= 0 {
-				sum.Rows += records - m.Deleted
+	count := func(c *storedadds.Columns) error {
+		t.all.Add(c)
+		same := make([]int, 0, c.Len)
+		var path, vector []byte
+		for i := range c.Len {
+			path = append(path[:0], c.Paths[i]...)
+			vector = append(vector[:0], c.Vectors.At(i).UniqueID()...)
+			visit(path, vector)
+			if key := filehash.KeyOf(path, vector); mayDiffer(key) {
+				*t.sums.of(key) += key.Hi
 			} else {
-				sum.Rows = -1
+				same = append(same, i)
 			}
 		}
-		addTo(&t.all)
-		if key := filehash.KeyOf(m.Path, m.Vector); mayDiffer(key) {
-			*t.sums.of(key) += key.Hi
-		} else {
-			addTo(&t.common)
-		}
+		c.Keep(same)
+		t.common.Add(c)
+		return nil
 	}
 	err = s.WithFallback(ctx, func(s *Snapshot) error {
 		t = tally{all: common, common: common, sums: make(bucketSums, buckets)}
-		return s.measureAdds(ctx, count)
+		return s.eachColumns(ctx, storedadds.Path|storedadds.Vector|storedadds.Size|storedadds.Rows, count)
 	})
 	return t, err
-}
-
-// measureAdds calls visit for each file, in log order. A measure is valid only during the call.
-func (s *Snapshot) measureAdds(ctx context.Context, visit func(*storedadds.Measure)) error {
-	if s.checkpoint != nil {
-		if err := replayOps.MeasureAdds(s.checkpoint.Checkpoint, ctx, s.seen(), visit); err != nil {
-			return errtext.Errorf("deltalog: %w", err)
-		}
-	}
-	for add, err := range committedActions[*action.Add](ctx, s, s.replay.adds) {
-		if err != nil {
-			return err
-		}
-		visit(new(storedadds.MeasureOf(add)))
-	}
-	return nil
 }
 
 // A matching pairs the files of two snapshots in the buckets that differ. A pass may ask about a file again after a

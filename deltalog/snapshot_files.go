@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // BatchOptions control how the adds of a snapshot are read.
@@ -38,12 +39,12 @@ type BatchOptions struct {
 func (s *Snapshot) Batches(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions,
 ) iter.Seq2[*colstats.Batch, error] {
-	return s.batches(ctx, layout, o, storedadds.NoFields)
+	return s.batches(ctx, layout, o, storedadds.Request{})
 }
 
 // batches is [Snapshot.Batches] for a caller that needs some fields of every add that Prune keeps.
 func (s *Snapshot) batches(
-	ctx context.Context, layout *colstats.Layout, o BatchOptions, fields storedadds.Fields,
+	ctx context.Context, layout *colstats.Layout, o BatchOptions, request storedadds.Request,
 ) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
 		s := s.current()
@@ -52,7 +53,7 @@ func (s *Snapshot) batches(
 				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
 				Report: o.Report,
 			}
-			eachDelivered := replayOps.Track(s.checkpoint.Checkpoint, &scan, fields)
+			eachDelivered := replayOps.Track(s.checkpoint.Checkpoint, &scan, request)
 			_, err := forward(s.checkpoint.Batches(ctx, scan), yield)
 			if err == nil {
 				break
@@ -72,7 +73,16 @@ func (s *Snapshot) batches(
 			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
-			return s.batch(layout, o.Stats, c)
+			defer c.release()
+			b, err := s.batch(layout, o.Stats, c)
+			if err != nil || request.Fields == 0 {
+				return b, err
+			}
+			if err := s.setColumns(b, c, o, request.Fields); err != nil {
+				b.Release()
+				return nil, err
+			}
+			return b, nil
 		}
 		for b, err := range ordered.Map(ctx, s.log.o.Workers, s.live(s.replay.adds), read, (*colstats.Batch).Release) {
 			if err != nil {
@@ -111,7 +121,6 @@ func (s *Snapshot) live(lines []lineSet) func(context.Context) iter.Seq2[*chunk,
 
 // batch decodes a chunk of adds.
 func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) (*colstats.Batch, error) {
-	defer c.release()
 	o.OwnTrust = colstats.FullTrust
 	b := colstats.NewBuilder(layout, o)
 	defer b.Close()
@@ -124,6 +133,39 @@ func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) 
 		}
 	}
 	return b.Flush(), nil
+}
+
+// setColumns gives the batch of a chunk some fields of the adds that Prune keeps.
+func (s *Snapshot) setColumns(b *colstats.Batch, c *chunk, o BatchOptions, fields storedadds.Fields) error {
+	lines := make([][]byte, 0, len(c.ranges))
+	for _, text := range c.lines() {
+		lines = append(lines, text)
+	}
+	var kept []uint64
+	if o.Prune != nil {
+		kept = o.Prune(b)
+	}
+	columns, invalid, err := storedadds.FromLines(lines, kept, fields)
+	if err != nil {
+		at := c.ranges[invalid]
+		return damaged(s.log.cached(), s.segment.commits[at.commit].Entry, int(at.line), err)
+	}
+	batchOps.SetColumns(b, columns)
+	return nil
+}
+
+// eachColumns visits some fields of all adds, in log order. It returns an error of visit as it is.
+func (s *Snapshot) eachColumns(ctx context.Context, f storedadds.Fields, visit func(*storedadds.Columns) error) error {
+	noFacts := &colstats.Layout{Table: &schema.Table{}}
+	for b, err := range s.batches(ctx, noFacts, BatchOptions{}, storedadds.Request{Fields: f}) {
+		if err == nil {
+			err = visit(batchOps.Columns(b))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Adds parses and yields the adds of the snapshot in log order. The caller may change them.

@@ -35,6 +35,10 @@ type Batches[Batch, Raw any] struct {
 	Take      func(b *Batch, rows []int) *Batch
 	Refined   func(b, other *Batch, rows []int) *Batch
 	WithFiles func(b *Batch, files *Raw) *Batch
+
+	// A scan gives each batch the fields that its caller has requested, before it yields the batch.
+	Columns    func(*Batch) *storedadds.Columns
+	SetColumns func(*Batch, *storedadds.Columns)
 }
 
 // KeptFacts has functions of package colstats, by which the index of files keeps facts longer than their batches.
@@ -81,9 +85,8 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
-	MeasureAdds   func(*Checkpoint, context.Context, Seen, func(*storedadds.Measure)) error
 	HasVectors    func(*Checkpoint) bool
-	Track         func(*Checkpoint, *Scan, storedadds.Fields) func(context.Context, func(path, vector []byte)) error
+	Track         func(*Checkpoint, *Scan, storedadds.Request) func(context.Context, func(path, vector []byte)) error
 }
 
 // Snapshots has functions of package deltalog, for maintenance.
@@ -118,7 +121,7 @@ type Differences[Snapshot any] struct {
 
 // Scans has functions of package deltalog, by which files are listed and selected without an index.
 type Scans[Snapshot, Layout, BatchOptions, Batch any] struct {
-	Batches func(*Snapshot, context.Context, *Layout, BatchOptions, storedadds.Fields) iter.Seq2[*Batch, error]
+	Batches func(*Snapshot, context.Context, *Layout, BatchOptions, storedadds.Request) iter.Seq2[*Batch, error]
 }
 
 // Logs has functions of package deltalog. State is that of package tablestate.

@@ -92,6 +92,23 @@ func Object(data []byte, at int, member func(key []byte, start, end int) error) 
 	})
 }
 
+// Member returns a member of the object that is all of data, or nil if it is missing. unique is false, and the value
+// nil, if the name is a duplicate or data is not a JSON object.
+func Member(data []byte, name string) (value []byte, unique bool) {
+	times := 0
+	end, err := Object(data, Space(data, 0), func(key []byte, start, end int) error {
+		if string(key) == name {
+			value = data[start:end]
+			times++
+		}
+		return nil
+	})
+	if err != nil || times > 1 || Space(data, end) != len(data) {
+		return nil, false
+	}
+	return value, true
+}
+
 // Inner is like [Value], for a member or an element of the outermost object or array.
 func Inner(data []byte, at int) (end int, err error) {
 	return checked(data, SkipValue(data, at, Plain, MaxDepth-1))

@@ -1,5 +1,6 @@
-// Package storedadds lets package colstats read the adds of many batches of a checkpoint together. Package checkpoint
-// has the only implementation, so these interfaces stay out of the public API.
+// Package storedadds has the internal forms of the adds in a batch: [Columns] with some of their fields, and the places
+// from which whole adds are read. Package checkpoint has the only implementation of the latter, so these interfaces
+// stay out of the public API.
 package storedadds
 
 import (
@@ -26,12 +27,6 @@ func NewAdds(lines Lines, n int) Adds { return Adds{lines: lines, n: n} }
 // Lines returns what was passed to [NewAdds].
 func (a Adds) Lines() (lines Lines, n int) { return a.lines, a.n }
 
-// Stored returns where a checkpoint has the adds, or nil if they come from elsewhere.
-func (a Adds) Stored() Source {
-	stored, _ := a.lines.(Source)
-	return stored
-}
-
 // A Source knows where the adds of a batch are stored. It is immutable, and valid until its checkpoint is closed.
 type Source interface {
 	// Bytes returns how much memory the source keeps.
@@ -40,32 +35,6 @@ type Source interface {
 	Context() context.Context
 	// Select returns the places of the adds in some rows of the batch. The rows ascend.
 	Select(rows []int) Selection
-	// Decoded returns the add in a row if the scan has decoded [AllFields], and otherwise nil.
-	Decoded(row int) *action.Add
-	// Files returns a file for each row if the scan has decoded the [ReaderFields], and otherwise nil.
-	Files() []File
-}
-
-// A File has the [ReaderFields] of an add, in a third of its memory. Files may share their partition values.
-type File struct {
-	Path                    string
-	Size                    int64
-	PartitionValues         map[string]*string
-	DeletionVector          *action.DeletionVector
-	BaseRowID               *int64
-	DefaultRowCommitVersion *int64
-}
-
-// FileOf returns the [ReaderFields] of an add.
-func FileOf(add *action.Add) File {
-	return File{
-		Path:                    add.Path,
-		Size:                    add.Size,
-		PartitionValues:         add.PartitionValues,
-		DeletionVector:          add.DeletionVector,
-		BaseRowID:               add.BaseRowID,
-		DefaultRowCommitVersion: add.DefaultRowCommitVersion,
-	}
 }
 
 // A Selection has the places of some adds.
@@ -92,14 +61,3 @@ func Parse(line []byte) (*action.Add, error) {
 	}
 	return add, nil
 }
-
-// Fields say what a scan decodes of the adds that survive. It does so in its last step, while it has the pages of
-// the earlier steps. With any fields, its Prune must be safe for concurrent use, and return a new bitmap each time.
-type Fields int
-
-// The sets of fields.
-const (
-	NoFields     Fields = iota
-	ReaderFields        // path, size, partition values, deletion vector and row ids
-	AllFields
-)

@@ -13,6 +13,7 @@ import (
 )
 
 var (
+	batchOps      = bridge.Of[bridge.Batches[colstats.Batch, colstats.Raw]]()
 	checkpointOps = bridge.Of[bridge.Checkpoints[checkpoint.Checkpoint, logstore.Entry]]()
 	downloadOps   = bridge.Of[bridge.Downloads[checkpoint.Checkpoint, colstats.Layout]]()
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()

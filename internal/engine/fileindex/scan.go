@@ -78,17 +78,10 @@ func ScanParts(
 		return nil
 	}
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // damage may show only when adds are read
-		return visitSurvivors(ctx, p, prunedBatches(ctx, s, p, o, storedadds.AllFields), guarded)
+		files := prunedBatches(ctx, s, p, deltalog.BatchOptions{Stats: o}, storedadds.Request{Fields: storedadds.Whole})
+		return visitSurvivors(ctx, p, files, guarded)
 	})
 	return cmp.Or(failure, err)
-}
-
-// prunedBatches returns the batches of a scan that decodes some fields of the adds that a program keeps.
-func prunedBatches(
-	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, f storedadds.Fields,
-) batches {
-	o.Lines = true
-	return scanOps.Batches(s, ctx, p.Layout(), deltalog.BatchOptions{Stats: o, Prune: p.Prune()}, f)
 }
 
 // ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
@@ -203,22 +196,23 @@ func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, v
 
 // appendSurvivors appends some rows of a batch. It also selects those whose adds the stream hasn't decoded.
 func appendSurvivors(
-	survivors []survivor, b *colstats.Batch, rows []int, r vectorized.Result,
+	survivors []survivor, facts *colstats.Batch, rows []int, r vectorized.Result,
 ) ([]survivor, colstats.Selection) {
-	stored := storedadds.Adds(b.Adds()).Stored()
-	survivors = slices.Grow(survivors, len(rows))
-	var unread []int
-	for _, row := range rows {
-		s := survivor{all: r.Verdict(row) == vectorized.All}
-		if stored != nil {
-			s.add = stored.Decoded(row)
-		}
-		if s.add == nil {
-			unread = append(unread, row)
-		}
-		survivors = append(survivors, s)
+	b := &Batch{Columns: batchOps.Columns(facts), Facts: facts, result: &r}
+	if b.Columns == nil {
+		b.Columns = &storedadds.Columns{Len: len(rows), Places: rows}
 	}
-	return survivors, b.Adds().Select(unread)
+	b.KeepRows(r.May)
+	survivors = slices.Grow(survivors, b.Len)
+	var unread []int
+	for i := range b.Len {
+		add := storedadds.Sparse[*action.Add](b.Adds).At(i)
+		if add == nil {
+			unread = append(unread, i)
+		}
+		survivors = append(survivors, survivor{add: add, all: b.Verdict(i) == vectorized.All})
+	}
+	return survivors, b.selectAdds(unread)
 }
 
 // readAdds sets the adds of the survivors that have none. unread selects these.

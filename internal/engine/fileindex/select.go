@@ -39,9 +39,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 // SelectParts is like Select for callers that need not hold all adds at once. If the files are too many for the cache
 // of adds, it streams them from the log, and visits several parts.
 func (x *Index) SelectParts(ctx context.Context, at Version, p *vectorized.Program, visit PartVisitor) error {
-	cacheable := x.o.Memory.Limit() / cacheShare / smallAddBytes
-	maxFiles := int(min(max(cacheable, PartFiles), math.MaxInt32))
-	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: maxFiles})
+	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: x.cacheableFiles()})
 	if needed, ok := err.(scanNeeded); ok {
 		return x.scanLog(ctx, at, p, needed.cause, visit)
 	}
@@ -49,6 +47,12 @@ func (x *Index) SelectParts(ctx context.Context, at Version, p *vectorized.Progr
 		return err
 	}
 	return visit(matches, true)
+}
+
+// cacheableFiles returns how many files a selection may have whose caller doesn't need all adds at once.
+func (x *Index) cacheableFiles() int {
+	cacheable := x.o.Memory.Limit() / cacheShare / smallAddBytes
+	return int(min(max(cacheable, PartFiles), math.MaxInt32))
 }
 
 // A query asks for the files of a version that a program keeps.

@@ -66,17 +66,17 @@ func (s *State) checkRemoves(ctx context.Context, version int64, program *vector
 	}
 	defer snapshot.Close() // only read: nothing is lost when closing fails
 	size := &CommitSize{limit: logOps.Options(s.log).MaxCommitBytes}
-	err = fileindex.List(ctx, snapshot, program, func(f *storedadds.File, verdict vectorized.Verdict) error {
-		if verdict != vectorized.All {
-			return nil
+	var add action.Add
+	count := func(b *fileindex.Batch) error {
+		for i := range b.Len {
+			if b.Verdict(i) == vectorized.All {
+				b.Fill(&add, i)
+				size.AddFile(params.File{Add: &add}.Remove())
+			}
 		}
-		add := &action.Add{
-			Path: f.Path, Size: f.Size, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector,
-			BaseRowID: f.BaseRowID, DefaultRowCommitVersion: f.DefaultRowCommitVersion,
-		}
-		size.AddFile(params.File{Add: add}.Remove())
 		return nil
-	})
+	}
+	err = fileindex.EachBatch(ctx, snapshot, program, deltalog.BatchOptions{}, storedadds.ReaderFields, count)
 	if err != nil {
 		return err
 	}

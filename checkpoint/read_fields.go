@@ -1,0 +1,224 @@
+package checkpoint
+
+import (
+	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+)
+
+// This file reads the fields that a caller has requested of the survivors, one column after another.
+
+// readFields materializes the requested fields. It drops the survivors that are dead, or that the caller doesn't choose.
+func (p *piece) readFields(left *survivors, r *seeker) (*storedadds.Columns, error) {
+	request := p.scan.request
+	if p.scan.decodesWhole() || !r.typed {
+		return p.readByRows(left, r)
+	}
+	c := storedadds.NewColumns(len(left.rows), request.Fields&^storedadds.Late)
+	if err := r.readEarly(c, left.rows, request.Fields); err != nil {
+		return nil, err
+	}
+	if request.Choose != nil {
+		chosen := request.Choose(c)
+		c.Keep(chosen)
+		left.keep(chosen)
+	}
+	if p.scan.readsPaths() {
+		if err := p.readIdentities(c, left, r); err != nil {
+			return nil, err
+		}
+	}
+	return c, r.readLate(c, left.rows)
+}
+
+// readByRows is readFields for whole adds, and for columns of unusual types, whose meaning the parser of actions
+// decides. Each whole add is allocated by itself, so that it doesn't keep the statistics of others alive.
+func (p *piece) readByRows(left *survivors, r *seeker) (*storedadds.Columns, error) {
+	fields := p.scan.request.Fields
+	c := storedadds.NewColumns(len(left.rows), fields)
+	live, err := p.eachLive(left.rows, r, nil, func(i int, _ []byte) error {
+		add, err := r.addAt(left.rows[i])
+		if err == nil {
+			c.Set(i, add, fields)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.Keep(live)
+	left.keep(live)
+	return c, nil
+}
+
+// readIdentities drops the dead survivors, and sets the paths of the others if they were requested.
+func (p *piece) readIdentities(c *storedadds.Columns, left *survivors, r *seeker) error {
+	fields := p.scan.request.Fields
+	var vectors *storedadds.Sparse[*action.DeletionVector]
+	if fields.Has(storedadds.Vector) {
+		vectors = &c.Vectors
+	}
+	if fields.Has(storedadds.Path) {
+		c.Paths = make([]string, c.Len)
+	}
+	live, err := p.eachLive(left.rows, r, vectors, func(i int, path []byte) error {
+		if c.Paths == nil {
+			return nil
+		}
+		if !utf8.Valid(path) {
+			return r.path.fail(errInvalidPath)
+		}
+		c.Paths[i] = r.path.arena.newString(path)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	c.Keep(live)
+	left.keep(live)
+	return nil
+}
+
+// readEarly reads the fields that aren't [storedadds.Late]. Only the seeker's plan has others than the requested ones.
+func (s *seeker) readEarly(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
+	if err := s.leaf("size").readNumbers(c.Sizes, rows); err != nil {
+		return err
+	}
+	if err := s.leaf("modificationTime").readNumbers(c.Modified, rows); err != nil {
+		return err
+	}
+	if err := s.readRecords(c.Records, rows); err != nil {
+		return err
+	}
+	if err := s.readVectors(c, rows, fields); err != nil {
+		return err
+	}
+	if err := readSparse(s, "tags", &c.Tags, rows, (*emitter).decodeMap); err != nil {
+		return err
+	}
+	text := func(e *emitter) (*string, error) { return new(e.first.takeString()), nil }
+	return readSparse(s, "clusteringProvider", &c.Providers, rows, text)
+}
+
+// readLate reads the [storedadds.Late] fields apart from the path.
+func (s *seeker) readLate(c *storedadds.Columns, rows []int64) error {
+	if err := readSparse(s, "partitionValues", &c.Partitions, rows, (*emitter).decodeMap); err != nil {
+		return err
+	}
+	number := func(e *emitter) (*int64, error) { return e.first.takeOptional(), nil }
+	if err := readSparse(s, "baseRowId", &c.BaseRowIDs, rows, number); err != nil {
+		return err
+	}
+	return readSparse(s, "defaultRowCommitVersion", &c.CommitVersions, rows, number)
+}
+
+// readRecords reads the numbers of rows from the struct of statistics, or else from their text if the plan has that.
+func (s *seeker) readRecords(records []int64, rows []int64) error {
+	if s.stats != nil {
+		if err := s.stats.cursors[0].readNumbers(records, rows); err != nil {
+			return err
+		}
+	}
+	texts := s.leaf("stats")
+	for i, n := range records {
+		if n >= 0 {
+			continue
+		}
+		records[i] = storedadds.Unknown
+		if texts == nil {
+			continue
+		}
+		level, err := texts.levelAt(rows[i])
+		if err != nil {
+			return err
+		}
+		if level == texts.node.Def {
+			records[i] = storedadds.RecordsIn(texts.bytes())
+		}
+	}
+	return nil
+}
+
+// readVectors reads the deletion vectors, or only their cardinalities.
+func (s *seeker) readVectors(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
+	if !fields.Has(storedadds.Vector) {
+		return s.leaf("deletionVector", "cardinality").readNumbers(c.Deleted, rows)
+	}
+	err := readSparse(s, "deletionVector", &c.Vectors, rows, (*emitter).decodeVector)
+	for i, vector := range c.Vectors {
+		if vector != nil && c.Deleted != nil {
+			c.Deleted[i] = vector.Cardinality
+		}
+	}
+	return err
+}
+
+// readSparse decodes a field in those of some rows that have it. It does nothing if the seeker's plan lacks the field.
+func readSparse[T any](
+	s *seeker, name string, column *storedadds.Sparse[T], rows []int64, decode func(*emitter) (T, error),
+) error {
+	e := s.field(name)
+	if e == nil {
+		return nil
+	}
+	for i, row := range rows {
+		there, err := s.enterField(e, row)
+		if err != nil {
+			return err
+		}
+		if !there {
+			continue
+		}
+		value, err := decode(e)
+		if err != nil {
+			return err
+		}
+		column.Set(i, len(rows), value)
+	}
+	return nil
+}
+
+// readNumbers reads a flat leaf of integers in the next of its wanted rows. It leaves the elements of dst as they are
+// for the rows without a value. c may be nil.
+func (c *cursor) readNumbers(dst []int64, rows []int64) error {
+	for c != nil && len(dst) > 0 {
+		if _, err := c.levelAt(rows[0]); err != nil {
+			return err
+		}
+		n := min(len(dst), c.e.Len-c.i)
+		if c.e.Rows[c.i+n-1] != rows[n-1] {
+			return c.fail(errOtherRows)
+		}
+		if err := c.takeNumbers(dst[:n]); err != nil {
+			return err
+		}
+		dst, rows = dst[n:], rows[n:]
+	}
+	return nil
+}
+
+// takeNumbers consumes a loaded entry for each element of dst. All of them must belong to adds.
+func (c *cursor) takeNumbers(dst []int64) error {
+	if c.e.ValuesAmong(c.i, len(dst)) == len(dst) {
+		c.e.AppendBits(dst[:0], c.v, c.v+len(dst))
+		c.i += len(dst)
+		c.v += len(dst)
+		return nil
+	}
+	add := c.node
+	for add.Parent.Parent != nil {
+		add = add.Parent
+	}
+	for i, level := range c.e.Def[c.i:][:len(dst)] {
+		switch {
+		case level == c.node.Def:
+			dst[i] = c.bits()
+			c.v++
+		case level < add.Def: // the footer or another leaf has claimed an add
+			return c.fail(errOtherRows)
+		}
+	}
+	c.i += len(dst)
+	return nil
+}

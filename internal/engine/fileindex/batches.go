@@ -1,0 +1,107 @@
+package fileindex
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Batch has some fields of consecutive files that a program keeps. It may be empty.
+type Batch struct {
+	*storedadds.Columns
+	// Facts has the statistics that the program demands. It may have further files, which the program excludes:
+	// [storedadds.Columns.Row] finds a file in it. It is nil if an index has answered from memory.
+	Facts *colstats.Batch
+
+	result *vectorized.Result // by the rows of Facts; nil if all rows of all files match
+}
+
+// Verdict returns the program's verdict on a file of the columns.
+func (b *Batch) Verdict(i int) vectorized.Verdict {
+	if b.result == nil {
+		return vectorized.All
+	}
+	return b.result.Verdict(b.Row(i))
+}
+
+// EachBatch is like [Scan], but visits only some fields of the files, as columns. A nil program keeps all files, and
+// o.Prune is ignored. Only the columns of a batch stay valid after its visit. An error of visit is returned as it is.
+//
+// The workers of the scan have found the survivors, so their verdicts need no further goroutine. Without one, an error
+// of visit ends the scan at once, even if the store doesn't respond.
+func EachBatch(
+	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o deltalog.BatchOptions,
+	fields storedadds.Fields, visit func(*Batch) error,
+) error {
+	return visitBatches(ctx, p, prunedBatches(ctx, s, p, o, storedadds.Request{Fields: fields}), visit)
+}
+
+// prunedBatches returns the batches of a scan that reads some fields of the adds that a program keeps. p may be nil.
+func prunedBatches(
+	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o deltalog.BatchOptions, r storedadds.Request,
+) batches {
+	o.Stats.Lines = o.Stats.Lines || r.Fields.Has(storedadds.Whole)
+	if p == nil {
+		o.Prune = nil
+		return scanOps.Batches(s, ctx, noColumns, o, r)
+	}
+	o.Prune = p.Prune()
+	return scanOps.Batches(s, ctx, p.Layout(), o, r)
+}
+
+// visitBatches runs a program, which may be nil, on a stream.
+func visitBatches(ctx context.Context, p *vectorized.Program, files batches, visit func(*Batch) error) error {
+	var scratch vectorized.Scratch
+	for facts, err := range files {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		b := &Batch{Columns: cmp.Or(batchOps.Columns(facts), &storedadds.Columns{Len: facts.Len()}), Facts: facts}
+		if p != nil {
+			result, err := p.Eval(facts, &scratch)
+			if err != nil {
+				return err
+			}
+			b.result = &result
+			b.KeepRows(result.May)
+		}
+		if err := b.completeAdds(ctx); err != nil {
+			return err
+		}
+		if err := visit(b); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// completeAdds reads the whole adds that were requested, but that the scan has left out.
+func (b *Batch) completeAdds(ctx context.Context) error {
+	var unread []int
+	for i, add := range b.Adds {
+		if add == nil {
+			unread = append(unread, i)
+		}
+	}
+	if unread == nil {
+		return nil
+	}
+	adds, err := selectionOps.Decode(ctx, []colstats.Selection{b.selectAdds(unread)})
+	for i, add := range adds {
+		b.Adds[unread[i]] = add
+	}
+	return err
+}
+
+// selectAdds selects the whole adds of some files, which ascend. The scan must have had the option Lines.
+func (b *Batch) selectAdds(files []int) colstats.Selection {
+	rows := make([]int, len(files))
+	for i, file := range files {
+		rows[i] = b.Row(file)
+	}
+	return b.Facts.Adds().Select(rows)
+}

@@ -1,0 +1,124 @@
+package fileindex
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A Sieve settles most files of a selection by a few columns, and gets the whole adds of only the others.
+type Sieve struct {
+	Fields storedadds.Fields
+	// Reset is called before the first batch. It is called again if the selection starts over, because the checkpoint
+	// has turned out to be damaged.
+	Reset func()
+	// Settle returns the files of a batch whose whole adds are needed, in ascending order.
+	Settle func(*Batch) (unsettled []int, err error)
+	// Visit gets these adds in log order, in parts of about [PartFiles]. It may keep and change them.
+	Visit func(part []Match) error
+}
+
+// Sift passes the files of a snapshot that a program keeps through a sieve. A nil program keeps all. An error of the
+// sieve is returned as it is.
+func Sift(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, sieve Sieve) error {
+	o.Lines = true
+	var failure error // of the sieve, which must not pass for damage of the checkpoint
+	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
+		sieve.Reset()
+		pass := &sifting{sieve: sieve}
+		take := func(b *Batch) error { return pass.take(ctx, b) }
+		err := EachBatch(ctx, s, p, deltalog.BatchOptions{Stats: o}, sieve.Fields, take)
+		if err == nil {
+			err = pass.endPart(ctx)
+		}
+		failure = pass.failure
+		return err
+	})
+	return cmp.Or(failure, err)
+}
+
+// A sifting is one pass of a sieve over a snapshot.
+type sifting struct {
+	sieve   Sieve
+	failure error // of the sieve
+
+	unsettled []survivor // without their adds, which are read together
+	unread    []colstats.Selection
+}
+
+// note records the result of a call of the sieve.
+func (s *sifting) note(err error) error {
+	if s.failure = err; err != nil {
+		return errVisitFailed
+	}
+	return nil
+}
+
+func (s *sifting) take(ctx context.Context, b *Batch) error {
+	files, err := s.sieve.Settle(b)
+	if err != nil || len(files) == 0 {
+		return s.note(err)
+	}
+	for _, file := range files {
+		s.unsettled = append(s.unsettled, survivor{all: b.Verdict(file) == vectorized.All})
+	}
+	s.unread = append(s.unread, b.selectAdds(files))
+	if len(s.unsettled) < PartFiles {
+		return nil
+	}
+	return s.endPart(ctx)
+}
+
+func (s *sifting) endPart(ctx context.Context) error {
+	if len(s.unsettled) == 0 {
+		return nil
+	}
+	if err := readAdds(ctx, s.unsettled, s.unread...); err != nil {
+		return err
+	}
+	part := matchesOf(s.unsettled)
+	s.unsettled = nil
+	s.unread = nil
+	return s.note(s.sieve.Visit(part))
+}
+
+// Pass passes files that are in memory through the sieve.
+func (s Sieve) Pass(matches []Match) error {
+	s.Reset()
+	b := &Batch{
+		Columns: storedadds.NewColumns(len(matches), s.Fields),
+		result:  &vectorized.Result{May: bitset.Range(0, len(matches)), All: bitset.New(len(matches))},
+	}
+	for i, m := range matches {
+		b.Set(i, m.Add, s.Fields)
+		bitset.SetIf(b.result.All, i, m.All)
+	}
+	files, err := s.Settle(b)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	return s.Visit(storedadds.Take(matches, files))
+}
+
+// Sift is like [Sift], for the files that [Index.SelectParts] visits. The first call streams more than a part of
+// files from the log: a program that asks only once would gain nothing from their whole adds in memory.
+func (x *Index) Sift(ctx context.Context, at Version, p *vectorized.Program, sieve Sieve) error {
+	maxFiles := PartFiles
+	if x.sifted.Swap(true) {
+		maxFiles = x.cacheableFiles()
+	}
+	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: maxFiles})
+	if needed, ok := err.(scanNeeded); ok {
+		sift := func(s *deltalog.Snapshot) error { return Sift(ctx, s, p, x.o.Stats, sieve) }
+		return x.withSnapshot(ctx, at, needed.cause, sift)
+	}
+	if err != nil {
+		return err
+	}
+	return sieve.Pass(matches)
+}
