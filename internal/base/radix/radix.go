@@ -1,6 +1,6 @@
-// Package radix sorts numbers and texts in place, up to 2^31 - 1 of them. It distributes them by one byte at a time
+// Package radix sorts numbers and texts, up to 2^31 - 1 of them. It distributes numbers in place by one byte at a time
 // (McIlroy, Bostic and McIlroy, "Engineering radix sort", 1993). For a million keys, that is several times as fast as
-// comparing them.
+// comparing them. Texts are sorted as numbers, by a few bytes at a time. So most texts are read only once.
 package radix
 
 import (
@@ -8,113 +8,97 @@ import (
 	"slices"
 )
 
-// fewNumbers is the number of values below which comparing is faster than counting 256 kinds of bytes.
-const fewNumbers = 48
+// fewNumbers is the number of values up to which inserting them is faster than counting their digits.
+const fewNumbers = 24
 
-// SortNumbers sorts numbers. It starts with the highest eight bits in which they differ.
-func SortNumbers(numbers []int64) {
-	if len(numbers) < fewNumbers || slices.IsSorted(numbers) {
-		slices.Sort(numbers)
+// SortNumbers sorts numbers.
+func SortNumbers(numbers []int64) { sortWithRows(numbers, nil) }
+
+// sortWithRows sorts numbers, beginning with the highest bits in which they differ. rows is nil, or is moved along with
+// the numbers.
+func sortWithRows(numbers []int64, rows []int32) {
+	if len(numbers) <= fewNumbers {
+		insertionSort(numbers, rows)
 		return
 	}
-	least := uint64(slices.Min(numbers))
-	shift := max(0, bits.Len64(uint64(slices.Max(numbers))-least)-8)
-	digit := func(v int64) uint8 { return uint8((uint64(v) - least) >> shift) }
-	var next, ends [256]int32
-	for _, v := range numbers {
-		ends[digit(v)]++
+	if slices.IsSorted(numbers) {
+		return
 	}
-	for d := 1; d < len(ends); d++ {
-		next[d] = ends[d-1]
-		ends[d] += ends[d-1]
+	least, greatest := numbers[0], numbers[0]
+	for _, v := range numbers {
+		least = min(least, v)
+		greatest = max(greatest, v)
+	}
+	width := uint64(greatest - least)
+	digitBits := min(bits.Len(uint(len(numbers))), 8)
+	shift := uint(max(0, bits.Len64(width)-digitBits))
+	var buckets [256]bucket
+	distribute(numbers, rows, least, shift, &buckets)
+	if shift == 0 {
+		return
 	}
 	start := int32(0)
-	for d, end := range ends {
-		for next[d] < end {
-			v := numbers[next[d]]
-			own := digit(v)
-			numbers[next[d]], numbers[next[own]] = numbers[next[own]], v
-			next[own]++
+	for _, b := range buckets[:width>>shift+1] {
+		switch {
+		case b.end-start < 2:
+		case rows == nil:
+			sortWithRows(numbers[start:b.end], nil)
+		default:
+			sortWithRows(numbers[start:b.end], rows[start:b.end])
 		}
-		if shift > 0 && end-start > 1 {
-			SortNumbers(numbers[start:end])
-		}
-		start = end
+		start = b.end
 	}
 }
 
-// fewTexts is the number of texts below which counting 257 kinds of bytes takes longer than sorting by insertion.
-const fewTexts = 24
+// A bucket is the place of the numbers with one digit. Those before next are there already.
+type bucket struct{ next, end int32 }
 
-// SortTexts sorts texts by their bytes. rows is nil, or is moved along with the texts. Equal texts end in any order.
-func SortTexts(texts []string, rows []int32) { sortTexts(texts, rows, 0) }
-
-// sortTexts sorts texts that agree in their first depth bytes.
-func sortTexts(texts []string, rows []int32, depth int) {
-	if len(texts) < fewTexts {
-		for i := 1; i < len(texts); i++ {
-			for j := i; j > 0 && texts[j][depth:] < texts[j-1][depth:]; j-- {
-				swap(texts, rows, j, j-1)
+// distribute sorts numbers by their digits.
+//
+// It doesn't follow the number that a swap displaces, but leaves it to the next round. So no swap waits for the one
+// before (Skarupke, "I Wrote a Faster Sorting Algorithm", 2016).
+func distribute(numbers []int64, rows []int32, least int64, shift uint, buckets *[256]bucket) {
+	digit := func(v int64) uint8 { return uint8(uint64(v-least) >> (shift & 63)) }
+	for _, v := range numbers {
+		buckets[digit(v)].end++
+	}
+	unfinished := make([]uint8, 0, len(buckets))
+	for d, start := 0, int32(0); int(start) < len(numbers); d++ {
+		if size := buckets[d].end; size > 0 {
+			unfinished = append(unfinished, uint8(d))
+		}
+		buckets[d] = bucket{start, start + buckets[d].end}
+		start = buckets[d].end
+	}
+	for len(unfinished) > 1 { // the last bucket has what the others leave
+		left := unfinished[:0]
+		for _, d := range unfinished {
+			for i, end := buckets[d].next, buckets[d].end; i < end; i++ {
+				own := &buckets[digit(numbers[i])]
+				j := own.next
+				own.next++
+				numbers[i], numbers[j] = numbers[j], numbers[i]
+				if rows != nil {
+					rows[i], rows[j] = rows[j], rows[i]
+				}
+			}
+			if buckets[d].next < buckets[d].end {
+				left = append(left, d)
 			}
 		}
-		return
-	}
-	depth = commonPrefix(texts, depth)
-	var next, ends [257]int32 // by the result of digit
-	for _, text := range texts {
-		ends[digit(text, depth)]++
-	}
-	for d := 1; d < len(ends); d++ {
-		next[d] = ends[d-1]
-		ends[d] += ends[d-1]
-	}
-	for d := range ends {
-		for next[d] < ends[d] {
-			own := digit(texts[next[d]], depth)
-			swap(texts, rows, int(next[d]), int(next[own]))
-			next[own]++
-		}
-	}
-	for d := 1; d < len(ends); d++ { // the texts with digit 0 are equal
-		from, to := ends[d-1], ends[d]
-		switch {
-		case to-from < 2:
-		case rows == nil:
-			sortTexts(texts[from:to], nil, depth+1)
-		default:
-			sortTexts(texts[from:to], rows[from:to], depth+1)
-		}
+		unfinished = left
 	}
 }
 
-// digit returns 0 at the end of a text, and otherwise one more than the byte.
-func digit(text string, at int) int {
-	if at >= len(text) {
-		return 0
-	}
-	return int(text[at]) + 1
-}
-
-// commonPrefix returns the length of the prefix that all texts have. It is known to be at least depth.
-func commonPrefix(texts []string, depth int) int {
-	prefix := texts[0][depth:]
-	for _, text := range texts[1:] {
-		text = text[depth:]
-		n := 0
-		for n < len(prefix) && n < len(text) && prefix[n] == text[n] {
-			n++
+func insertionSort(numbers []int64, rows []int32) {
+	for i, v := range numbers {
+		j := i
+		for ; j > 0 && numbers[j-1] > v; j-- {
+			numbers[j] = numbers[j-1]
+			if rows != nil {
+				rows[j], rows[j-1] = rows[j-1], rows[j]
+			}
 		}
-		prefix = prefix[:n]
-		if n == 0 {
-			break
-		}
-	}
-	return depth + len(prefix)
-}
-
-func swap(texts []string, rows []int32, i, j int) {
-	texts[i], texts[j] = texts[j], texts[i]
-	if rows != nil {
-		rows[i], rows[j] = rows[j], rows[i]
+		numbers[j] = v
 	}
 }

@@ -4,12 +4,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
 func TestSortsAgreeWithComparisons(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
-	for _, n := range []int{0, 1, fewTexts - 1, fewTexts, fewNumbers - 1, fewNumbers, 3000} {
+	for _, n := range []int{0, 1, fewNumbers, fewNumbers + 1, 200, 3000} {
 		for shift := range 64 {
 			numbers := make([]int64, n)
 			texts := make([]string, n)
@@ -31,6 +32,34 @@ func TestSortsAgreeWithComparisons(t *testing.T) {
 					t.Fatalf("text %d is %q of row %d, want %q", i, texts[i], rows[i], want)
 				}
 			}
+		}
+	}
+}
+
+func TestRanksCountTheSmallerTexts(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	parts := []string{"\x00", "\x00\x00\x00", "\x07", "\x08", "\x7f", "\x80", "\xff", "1234567"}
+	for range 300 {
+		prefix := strings.Repeat("p", random.IntN(30))
+		kinds := 1 + random.IntN(len(parts))
+		texts := make([]string, random.IntN(600))
+		for i := range texts {
+			texts[i] = prefix
+			for range random.IntN(8) {
+				texts[i] += parts[random.IntN(kinds)]
+			}
+		}
+		want := slices.Sorted(slices.Values(texts))
+		order, ranks := RankTexts(len(texts), func(row int32) string { return texts[row] })
+		for i, row := range order {
+			smaller, _ := slices.BinarySearch(want, want[i])
+			if texts[row] != want[i] || ranks[i] != int64(smaller) {
+				t.Fatalf("text %d is %q with rank %d, want %q and %d", i, texts[row], ranks[i], want[i], smaller)
+			}
+		}
+		slices.Sort(order)
+		if len(slices.Compact(order)) != len(texts) {
+			t.Fatal("a row is missing")
 		}
 	}
 }
