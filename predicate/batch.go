@@ -27,6 +27,7 @@ type Batch struct {
 	terms    []term
 	digest   func() uint64 // of the values, because rewrites take expressions with equal texts for equal
 	index    *boxes.Index  // set by binding
+	given    *boxes.Index  // nil, or an index that binding may use if it changes no term
 	isList   bool          // it stands for an IN list, and has its text
 }
 
@@ -49,6 +50,18 @@ func newBatch(operands []Expr, terms []term) *Batch {
 		}
 		return d.Sum64()
 	})}
+}
+
+// equalToKeys returns a batch that is TRUE if top-level columns have the values of some row. The index has a term for
+// each column, whose values have the column's type.
+func equalToKeys(columns []*schema.Column, keys *boxes.Index) Expr {
+	var all Batch
+	for i, c := range columns {
+		all.add(Col(c.Field.Name), term{op: EQ, typ: c.Type, values: keys.Terms[i].Values})
+	}
+	e := newBatch(all.operands, all.terms)
+	e.given = keys
+	return e
 }
 
 func (e *Batch) Type() schema.Type { return booleanType }

@@ -15,7 +15,7 @@ func (b *binder) batch(e *Batch) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	bound := &Batch{digest: e.digest}
+	bound := &Batch{digest: e.digest, given: e.given}
 	exact := true
 	for i, t := range e.terms {
 		if err := b.repeat(operands[i]); err != nil { // the conjuncts below may each have it
@@ -185,7 +185,10 @@ func (e *Batch) makeIndex() {
 			Strict: t.op == LT || t.op == GT,
 		}
 	}
-	e.index = boxes.NewIndex(terms)
+	e.index = e.given
+	if e.index == nil || !slices.Equal(terms, e.index.Terms) {
+		e.index = boxes.NewIndex(terms)
+	}
 }
 
 // ofPartition returns the rows of a bound batch with only the comparisons of partition columns, or nil if there are

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -11,5 +12,6 @@ func init() {
 		Comparisons: (*Batch).comparisons,
 		Members:     (*Batch).members,
 	})
+	bridge.Register(bridge.SortedKeys[Expr, schema.Column, boxes.Index]{Equal: equalToKeys})
 	bridge.Register(bridge.Aliases[schema.Table]{Without: withoutAlias})
 }

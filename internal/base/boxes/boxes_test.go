@@ -47,6 +47,7 @@ func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
 		n := rapid.SampledFrom([]int{0, 1, 25, 400}).Draw(t, "rows")
 		texts := rapid.SliceOfN(rapid.Ptr(text, true), n, n).Draw(t, "texts")
 		var rows, set Builder
+		list := List{Offsets: []int{0}}
 		var want []string
 		for _, text := range texts {
 			if text == nil {
@@ -55,12 +56,25 @@ func TestTextsAreSortedAndKeepTheirRows(t *testing.T) {
 			}
 			rows.AddText(*text)
 			set.AddText(*text)
+			list.AddText(*text)
 			want = append(want, *text)
 		}
 		want = slices.Compact(slices.Sorted(slices.Values(want)))
 		c := rows.Column()
-		if got := set.Set().texts; !slices.Equal(got, want) || !slices.Equal(c.texts, want) {
-			t.Fatalf("%q and %q, want %q", got, c.texts, want)
+		shared := list.Column()
+		for _, sorted := range []*Column{c, set.Set(), shared, list.Set()} {
+			var got []string
+			for code := range int32(sorted.Len()) {
+				got = append(got, sorted.Text(code))
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("%q, want %q", got, want)
+			}
+		}
+		for row := range int32(list.Len()) {
+			if code := shared.Code(row); shared.Text(code) != list.Text(row) {
+				t.Fatalf("row %d of the list has code %d", row, code)
+			}
 		}
 		for row, text := range texts {
 			if code := c.Code(int32(row)); (code == Null) != (text == nil) || text != nil && c.Text(code) != *text {

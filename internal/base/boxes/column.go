@@ -18,9 +18,10 @@ const Null = -1
 
 // A Column has a value or NULL for each row. Its values are all numbers, or all texts.
 type Column struct {
-	numbers []int64  // distinct and ascending
-	texts   []string // likewise
-	codes   []int32  // by row; nil if row i has code i
+	numbers  []int64      // distinct and ascending
+	texts    *sortedTexts // likewise; nil in a column of numbers
+	distinct int
+	codes    []int32 // by row; nil if row i has code i
 
 	// The numbers are divided into buckets of equal width, so that a search among evenly spread numbers takes a step
 	// or two. starts has the position of each bucket's first number.
@@ -62,8 +63,8 @@ func (b *Builder) AddRow(c *Column, row int32) {
 	switch code := c.Code(row); {
 	case code == Null:
 		b.AddNull()
-	case len(c.texts) > 0:
-		b.AddText(c.texts[code])
+	case c.texts != nil:
+		b.AddText(c.Text(code))
 	default:
 		b.AddNumber(c.numbers[code])
 	}
@@ -73,64 +74,64 @@ func (b *Builder) rows() int { return len(b.numbers) + len(b.texts) + len(b.null
 
 // Set returns a column with one row for each distinct value, in ascending order. It takes less time and memory than
 // Column. The builder must not be used afterwards.
-func (b *Builder) Set() *Column {
-	radix.SortNumbers(b.numbers)
-	radix.SortTexts(b.texts, nil)
-	return newColumn(b.numbers, b.texts)
-}
+func (b *Builder) Set() *Column { return b.sorted(nil) }
 
 // Column returns a column with the rows that were added. The builder must not be used afterwards.
 func (b *Builder) Column() *Column {
+	values := b.rows() - len(b.nulls)
 	codes := make([]int32, b.rows())
-	rows := make([]int32, 0, len(codes)) // of the values
+	c := b.sorted(codes[:values])
 	nulls := b.nulls
-	for row := range int32(len(codes)) {
-		if len(nulls) > 0 && nulls[0] == row {
-			codes[row], nulls = Null, nulls[1:]
+	for row := len(codes) - 1; len(nulls) > 0; row-- { // moves each code to its row
+		if last := len(nulls) - 1; int(nulls[last]) == row {
+			codes[row] = Null
+			nulls = nulls[:last]
 		} else {
-			rows = append(rows, row)
+			codes[row] = codes[row-len(nulls)]
 		}
-	}
-	radix.SortTexts(b.texts, rows)
-	code := int32(0)
-	for i, text := range b.texts {
-		if i > 0 && text != b.texts[i-1] {
-			code++
-		}
-		codes[rows[i]] = code
-	}
-	sorted := slices.Clone(b.numbers)
-	radix.SortNumbers(sorted)
-	c := newColumn(sorted, b.texts)
-	for i, v := range b.numbers {
-		codes[rows[i]] = c.below(v)
 	}
 	c.codes = codes
 	return c
 }
 
-// newColumn returns the column for sorted values, without codes. It keeps both slices.
-func newColumn(numbers []int64, texts []string) *Column {
-	c := &Column{numbers: slices.Compact(numbers), texts: slices.Compact(texts)}
-	copyTexts(c.texts)
-	if len(c.numbers) > 0 {
+// sorted returns the column of the values. codes is nil, or gets the code of each value.
+func (b *Builder) sorted(codes []int32) *Column {
+	if len(b.texts) == 0 {
+		return columnOfNumbers(b.numbers, codes)
+	}
+	order := sortTexts(len(b.texts), func(row int32) string { return b.texts[row] }, codes)
+	size := 0
+	for _, row := range order {
+		size += len(b.texts[row])
+	}
+	copies := &sortedTexts{List: List{Bytes: make([]byte, 0, size), Offsets: make([]int, 1, len(order)+1)}}
+	for _, row := range order {
+		copies.AddText(b.texts[row])
+	}
+	return &Column{texts: copies, distinct: len(order), codes: codes}
+}
+
+// columnOfNumbers is like [Builder.sorted].
+func columnOfNumbers(numbers []int64, codes []int32) *Column {
+	sorted := slices.Clone(numbers)
+	radix.SortNumbers(sorted)
+	c := &Column{numbers: trimmed(slices.Compact(sorted)), codes: codes}
+	c.distinct = len(c.numbers)
+	if c.distinct > 0 {
 		c.divide()
+	}
+	for row := range codes {
+		codes[row] = c.below(numbers[row])
 	}
 	return c
 }
 
-// copyTexts replaces the texts by copies, in one allocation.
-func copyTexts(texts []string) {
-	size := 0
-	for _, text := range texts {
-		size += len(text)
+// trimmed returns a slice, or a copy if most of its memory is unused.
+func trimmed[T any](s []T) []T {
+	if len(s) < cap(s)/2 {
+		return slices.Clone(s)
 	}
-	var all strings.Builder
-	all.Grow(size)
-	for i, text := range texts {
-		all.WriteString(text)
-		texts[i] = all.String()[all.Len()-len(text):]
-	}
+	return s
 }
 
 // maxBucketBits keeps the table of buckets within the processor's cache.
@@ -183,7 +184,7 @@ func oneIf(b bool) int32 {
 }
 
 // Len returns the number of distinct values. Their codes are 0 … Len()-1.
-func (c *Column) Len() int { return len(c.numbers) + len(c.texts) }
+func (c *Column) Len() int { return c.distinct }
 
 // Rows returns the number of rows.
 func (c *Column) Rows() int {
@@ -205,7 +206,20 @@ func (c *Column) Code(row int32) int32 {
 func (c *Column) Number(code int32) int64 { return c.numbers[code] }
 
 // Text returns the text that has a code.
-func (c *Column) Text(code int32) string { return c.texts[code] }
+func (c *Column) Text(code int32) string { return c.texts.at(code) }
+
+// search returns how many texts of the column are less than v, and whether the next one is v.
+func (c *Column) search(v string) (below int32, found bool) {
+	for end := int32(c.distinct); below < end; {
+		middle := below + (end-below)/2
+		if c.texts.at(middle) < v {
+			below = middle + 1
+		} else {
+			end = middle
+		}
+	}
+	return below, int(below) < c.distinct && c.texts.at(below) == v
+}
 
 // Replace returns a column with the same rows and other values. The value with code i becomes row i of with.
 func (c *Column) Replace(with *Column) *Column {
@@ -224,7 +238,7 @@ func (c *Column) Replace(with *Column) *Column {
 // SplitNulls divides some rows, or all if rows is nil, into those without a value and those with one.
 func (c *Column) SplitNulls(rows []int32) (nulls, others []int32) {
 	if rows == nil {
-		rows = c.allRows()
+		rows = firstRows(c.Rows())
 	}
 	others = make([]int32, 0, len(rows))
 	for _, row := range rows {
@@ -237,8 +251,9 @@ func (c *Column) SplitNulls(rows []int32) (nulls, others []int32) {
 	return nulls, others
 }
 
-func (c *Column) allRows() []int32 {
-	rows := make([]int32, c.Rows())
+// firstRows returns the numbers from 0 to n-1.
+func firstRows(n int) []int32 {
+	rows := make([]int32, n)
 	for i := range rows {
 		rows[i] = int32(i)
 	}
@@ -259,29 +274,47 @@ func (c *Column) Pick(rows []int32) *Column {
 
 // Hash writes the values and the rows to a digest.
 func (c *Column) Hash(d *xxhash.Digest) {
-	var word [8]byte
+	const bufferBytes = 512 // a call of Write takes longer than hashing a value
+	buffer := make([]byte, 0, bufferBytes)
+	flush := func() {
+		_, _ = d.Write(buffer) // never fails
+		buffer = buffer[:0]
+	}
 	write := func(v int64) {
-		binary.LittleEndian.PutUint64(word[:], uint64(v))
-		_, _ = d.Write(word[:]) // never fails
+		if len(buffer)+8 > bufferBytes {
+			flush()
+		}
+		buffer = binary.LittleEndian.AppendUint64(buffer, uint64(v))
 	}
 	write(int64(c.Len()))
 	for _, v := range c.numbers {
 		write(v)
 	}
-	for _, text := range c.texts {
+	const prefetched = 256
+	for code := int32(0); c.texts != nil && int(code) < c.distinct; code++ {
+		if code%prefetched == 0 {
+			c.texts.prefetch(Range{code, code + min(prefetched, int32(c.distinct)-code)})
+		}
+		text := c.Text(code)
 		write(int64(len(text)))
+		if len(buffer)+len(text) <= bufferBytes {
+			buffer = append(buffer, text...)
+			continue
+		}
+		flush()
 		_, _ = d.WriteString(text)
 	}
 	for _, code := range c.codes {
 		write(int64(code))
 	}
+	flush()
 }
 
 // compare compares a value of c with a value of d, which must be of the same kind. adjacent means that no value lies
 // between them.
 func (c *Column) compare(code int32, d *Column, other int32) (order int, adjacent bool) {
-	if len(c.texts) > 0 {
-		a, b := c.texts[code], d.texts[other]
+	if c.texts != nil {
+		a, b := c.Text(code), d.Text(other)
 		return strings.Compare(a, b), len(b) == len(a)+1 && b[len(a)] == 0 && b[:len(a)] == a
 	}
 	a, b := c.numbers[code], d.numbers[other]

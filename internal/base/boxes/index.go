@@ -52,9 +52,11 @@ func NewIndex(terms []Term) *Index {
 
 // liveRows returns the rows that may match something.
 func liveRows(terms []Term) []int32 {
-	rows := terms[0].Values.allRows()
+	rows := firstRows(terms[0].Values.Rows())
 	for _, t := range terms {
-		rows = slices.DeleteFunc(rows, func(row int32) bool { return t.Values.Code(row) == Null })
+		if slices.Contains(t.Values.codes, Null) {
+			rows = slices.DeleteFunc(rows, func(row int32) bool { return t.Values.Code(row) == Null })
+		}
 	}
 	for i := range terms {
 		for j := range terms {

@@ -1,9 +1,6 @@
 package boxes
 
-import (
-	"math/bits"
-	"slices"
-)
+import "math/bits"
 
 // A Term compares something, x, with the value of a row. It is x = value if both Lower and Upper are set.
 type Term struct {
@@ -65,17 +62,16 @@ func (t *Term) EachNumbers(dst []Range, stride int, files uint64, lo, hi []int64
 // Texts is like Numbers, for texts.
 func (t *Term) Texts(lo, hi string) Range {
 	r := t.All()
-	texts := t.Values.texts
 	if t.Upper {
-		first, found := slices.BinarySearch(texts, lo)
-		r.First = int32(first) + oneIf(found && t.Strict)
-		if t.Lower && (first == len(texts) || texts[first] > hi) { // most files have no key: save the second search
+		first, found := t.Values.search(lo)
+		r.First = first + oneIf(found && t.Strict)
+		if t.Lower && (first == r.End || t.Values.Text(first) > hi) { // most files have no key: save the second search
 			return Range{}
 		}
 	}
 	if t.Lower {
-		end, found := slices.BinarySearch(texts, hi)
-		r.End = int32(end) + oneIf(found && !t.Strict)
+		end, found := t.Values.search(hi)
+		r.End = end + oneIf(found && !t.Strict)
 	}
 	return r
 }

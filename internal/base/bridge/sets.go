@@ -24,6 +24,11 @@ type Boxes[Batch, Expr, Table, Env, Group any] struct {
 	Members     func(*Batch) []Expr
 }
 
+// SortedKeys has a function of package predicate, by which a set of keys shares its sorted columns with its predicate.
+type SortedKeys[Expr, Column, Index any] struct {
+	Equal func(columns []*Column, keys *Index) Expr
+}
+
 // Aliases has a function of package predicate, for the command, which takes whole statements.
 type Aliases[Table any] struct {
 	Without func(sql, alias string, t *Table) (string, error)

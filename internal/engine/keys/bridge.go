@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -9,3 +10,5 @@ import (
 var boxOps = bridge.Of[bridge.Boxes[
 	predicate.Batch, predicate.Expr, schema.Table, predicate.Env, predicate.Group,
 ]]()
+
+var sortedOps = bridge.Of[bridge.SortedKeys[predicate.Expr, schema.Column, boxes.Index]]()

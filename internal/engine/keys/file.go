@@ -138,11 +138,8 @@ func (p *keyFile) compare(ctx context.Context, wanted []datacolumn.GroupRuns, sp
 	d.Restart = func(g datacolumn.GroupRuns) {
 		matches = slices.DeleteFunc(matches, func(m Match) bool { return m.Row >= g.First })
 	}
-	var hashes []uint64
 	err = d.Decode(ctx, wanted, func(b *datacolumn.Batch) error {
-		hashes = p.set.match(b.Arrays, hashes, func(i int, key int32) {
-			matches = append(matches, Match{b.First() + int64(i), key})
-		})
+		matches = p.set.appendMatches(matches, b.Arrays, b.First())
 		return nil
 	})
 	return matches, err
@@ -185,10 +182,10 @@ func (p *keyFile) readIndex(ctx context.Context) (*Index, error) {
 	defer d.Cursor.Close()
 	d.Cursor.Reuse = leaf.Never
 	x := newIndex(int(p.file.Rows))
-	var digests []digest
 	err = d.Decode(ctx, all, func(b *datacolumn.Batch) error {
-		digests = p.set.appendDigests(digests[:0], b.Arrays)
-		x.add(digests)
+		for block := range blocksOf(p.set.columns, b.Arrays) {
+			x.add(block.digests())
+		}
 		return nil
 	})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/schema"
@@ -39,49 +38,39 @@ func digestOf(key []byte) (d digest) {
 	return digest{hashedKey, xxh3.Hash128(key).Bytes()}
 }
 
-// appendDigests appends the digests of the keys in some rows.
-func (s *Set) appendDigests(dst []digest, values []arrow.Array) []digest {
-	dst = append(dst, make([]digest, values[0].Len())...)
-	added := dst[len(dst)-values[0].Len():]
-	if packIntegers(added, values) {
-		return dst
-	}
-	var key []byte
-	for i := range added {
-		var ok bool
-		if key, ok = s.encode(key[:0], values, i); ok {
-			added[i] = digestOf(key)
-		} else {
-			added[i] = digest{kind: nullKey}
+// digests returns the digest of each row. They are valid as long as the block.
+func (b *block) digests() []digest {
+	b.digested = append(b.digested[:0], make([]digest, b.rows)...)
+	packed := b.packNumbers(b.digested)
+	for i := range b.digested {
+		switch {
+		case !b.hasKey(i):
+			b.digested[i] = digest{kind: nullKey}
+		case !packed:
+			b.digested[i] = digestOf(b.encode(i))
 		}
 	}
-	return dst
+	return b.digested
 }
 
-// packIntegers fills in digests column by column, which is several times as fast as row by row. It returns false unless
-// the keys are a few integers, dates or timestamps without NULLs.
-func packIntegers(digests []digest, values []arrow.Array) bool {
+// packNumbers fills in digests column by column, which is several times as fast as row by row. It returns false unless
+// the keys are a few integers, dates or timestamps of 4 or 8 bytes.
+func (b *block) packNumbers(digests []digest) bool {
 	at := 0
-	for _, a := range values {
-		id := a.DataType().ID()
-		switch room := len(digest{}.bytes) - at; {
-		case a.NullN() > 0:
-			return false
-		case (id == arrow.INT32 || id == arrow.DATE32) && room >= 4:
-			for i, v := range arrow.GetValues[uint32](a.Data(), 1) {
-				binary.LittleEndian.PutUint32(digests[i].bytes[at:], v)
-				digests[i].kind = byte(at + 4)
-			}
-			at += 4
-		case (id == arrow.INT64 || id == arrow.TIMESTAMP) && room >= 8:
-			for i, v := range arrow.GetValues[uint64](a.Data(), 1) {
-				binary.LittleEndian.PutUint64(digests[i].bytes[at:], v)
-				digests[i].kind = byte(at + 8)
-			}
-			at += 8
-		default:
+	for c, column := range b.columns {
+		width := widthOf(column.Type)
+		if hasTexts(column.Type) || hasFloats(column.Type) || width < 4 || at+width > len(digest{}.bytes) {
 			return false
 		}
+		for i, v := range b.values[c].Numbers {
+			if width == 4 {
+				binary.LittleEndian.PutUint32(digests[i].bytes[at:], uint32(v))
+			} else {
+				binary.LittleEndian.PutUint64(digests[i].bytes[at:], uint64(v))
+			}
+			digests[i].kind = byte(at + width)
+		}
+		at += width
 	}
 	return true
 }
@@ -223,11 +212,11 @@ func (x *Index) find(rows []uint32, head uint64, t *tail) []uint32 {
 
 // index returns an index of the set, whose rows are the numbers of the keys.
 func (s *Set) index() *Index {
-	digests := make([]digest, s.Len())
-	for key, number := range s.numbers {
-		digests[number] = digestOf([]byte(key))
+	x := newIndex(s.Len())
+	for b := range s.blocks() {
+		x.add(b.digests())
 	}
-	return newIndex(len(digests)).add(digests).finish()
+	return x.finish()
 }
 
 // join returns the rows of a file whose digests are among those of a set, in ascending order. No row with a key of the

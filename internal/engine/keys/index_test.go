@@ -97,7 +97,7 @@ func TestFirstSearchIndexesLess(t *testing.T) {
 		keys  int
 		want  int64
 	}{{disk, 1, 0}, {disk, 100, 0}, {&storetest.Mem{}, 1, maxEagerRows}, {&storetest.Mem{}, 100, maxFirstEagerRows}} {
-		s := &Search{set: &Set{origins: make([]origin, tt.keys)}}
+		s := &Search{set: &Set{len: tt.keys}}
 		s.o = SearchOptions{Source: rows.Source{Table: tt.store}, Cache: filecache.New(budget.New(0, 0).Rows)}
 		if first, second := s.mostEagerRows(), s.mostEagerRows(); first != tt.want || second != maxEagerRows {
 			t.Errorf("%T, %d keys: %d and then %d rows, want %d at first", tt.store, tt.keys, first, second, tt.want)

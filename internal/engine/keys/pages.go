@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 )
@@ -20,7 +20,7 @@ import (
 func (s *Set) boundedColumns() (partitions, stored []int) {
 	for i, c := range s.columns {
 		switch {
-		case slices.ContainsFunc(s.added, func(values []arrow.Array) bool { return hasNaN(values[i]) }):
+		case hasFloats(c.Type) && slices.Contains(s.values[i].Numbers, boxes.FloatKey(math.NaN())):
 		case c.Partition:
 			partitions = append(partitions, i)
 		default:
@@ -30,36 +30,26 @@ func (s *Set) boundedColumns() (partitions, stored []int) {
 	return partitions, stored
 }
 
-func hasNaN(a arrow.Array) bool {
-	switch a := a.(type) {
-	case *array.Float32:
-		return slices.ContainsFunc(a.Values(), func(v float32) bool { return math.IsNaN(float64(v)) })
-	case *array.Float64:
-		return slices.ContainsFunc(a.Values(), math.IsNaN)
-	}
-	return false
-}
-
 // excludes reports whether the tags of a file prove that it has none of the keys. The caller has chosen the file by its
 // statistics, which say nothing about some types.
 func (s *Search) excludes(add *action.Add) bool {
-	if s.points == nil || !slices.ContainsFunc(s.set.columns, declared.NeedsBoundsTag) {
+	if len(s.stored) == 0 || !slices.ContainsFunc(s.set.columns, declared.NeedsBoundsTag) {
 		return false
 	}
-	b := make(box, len(s.partitions)+len(s.stored))
-	for i, at := range s.stored {
+	b := s.set.newBox()
+	for _, at := range s.stored {
 		c := s.set.columns[at]
 		if !declared.NeedsBoundsTag(c) {
 			continue
 		}
-		e := &b[len(s.partitions)+i]
+		var e extent
 		e.min, e.max = declared.TaggedBounds(add, c)
 		if c.Field.Char > 0 {
 			e.min = withoutPadding(e.min)
 		}
+		b.narrow(at, e)
 	}
-	_, some := b.narrow(s.points)
-	return !some
+	return !b.hasKey()
 }
 
 // pagedRows is the number of rows up to which reading all keys of a file takes no longer than judging its pages.
@@ -72,15 +62,12 @@ const maxEarlyLeaves = 32
 // to one page. Nothing relies on that: in any other file, the bounds exclude less.
 func (p *keyFile) candidates(ctx context.Context) ([]datacolumn.GroupRuns, error) {
 	records, known := colstats.Statistics(p.add.Stats).NumRecords()
-	if p.points == nil || known && records <= pagedRows {
+	if len(p.stored) == 0 || known && records <= pagedRows {
 		return p.file.AllGroups(), nil
 	}
-	j := &judge{
-		box:    make(box, len(p.partitions)+len(p.stored)),
-		points: map[int][]point{datacolumn.WholeFile: p.points},
-	}
-	for i, c := range p.partitions {
-		j.box[i] = newExtents(p.set.columns[c], 1, p.constants[c], p.constants[c]).at(0)
+	j := &judge{box: p.set.newBox(), stored: p.stored}
+	for _, c := range p.partitions {
+		j.box.narrow(c, newExtents(p.set.columns[c], 1, p.constants[c], p.constants[c]).at(0))
 	}
 	selector := datacolumn.Selector[[]*extents]{
 		Convert: p.convert, MayMatch: j.mayMatch, KeepAs: fmt.Sprint(p.variant, p.stored),
@@ -94,27 +81,22 @@ func (p *keyFile) candidates(ctx context.Context) ([]datacolumn.GroupRuns, error
 
 // A judge compares keys with the zones of one file.
 type judge struct {
-	box    box             // begins with the partition values
-	points map[int][]point // the keys that each row group may have
+	box    box   // narrowed to the file's partition values
+	stored []int // the columns that have extents
 }
 
 // mayMatch returns the zones that may have a key, given the extents of the stored columns.
-func (j *judge) mayMatch(columns []*extents, group int) (datacolumn.RowSet, error) {
-	points := j.points[group]
-	stored := j.box[len(j.box)-len(columns):]
+func (j *judge) mayMatch(columns []*extents, _ int) (datacolumn.RowSet, error) {
 	may := datacolumn.NewRowSet(int64(columns[0].len()))
+zones:
 	for zone := range columns[0].len() {
 		for c, x := range columns {
-			stored[c] = x.at(zone)
+			if x.nulls[zone] == datacolumn.AllNull || !j.box.narrow(j.stored[c], x.at(zone)) {
+				continue zones
+			}
 		}
-		within, some := j.box.narrow(points)
-		isNull := func(x *extents) bool { return x.nulls[zone] == datacolumn.AllNull }
-		if !some || slices.ContainsFunc(columns, isNull) {
-			continue
-		}
-		may[zone/64] |= 1 << (zone % 64)
-		if group == datacolumn.WholeFile {
-			j.points[zone] = within
+		if j.box.hasKey() {
+			may[zone/64] |= 1 << (zone % 64)
 		}
 	}
 	return may, nil

@@ -221,14 +221,17 @@ func TestBoundsOfFloats(t *testing.T) {
 	}
 	all := []float64{math.Inf(-1), -2, -1, math.Copysign(0, -1), 0, 5e-324, 1, math.Inf(1), math.NaN()}
 	for _, key := range all {
-		text, ordered := appendOrdered(nil, one(key), 0)
+		set := NewSet(columnsOf(t, "double"), 1)
+		set.Add([]arrow.Array{one(key)})
+		_, bounded := set.boundedColumns()
+		ordered := len(bounded) > 0
 		if ordered == math.IsNaN(key) {
 			t.Fatalf("%v has an order: %t", key, ordered)
 		}
 		for _, least := range all {
 			for _, greatest := range all {
-				x := newExtents(&schema.Column{Field: &schema.Field{}}, 1, one(least), one(greatest))
-				_, got := box{x.at(0)}.narrow([]point{{string(text)}})
+				x := newExtents(set.columns[0], 1, one(least), one(greatest))
+				got := set.newBox().narrow(0, x.at(0))
 				want := least <= key && key <= greatest || math.IsNaN(least) || math.IsNaN(greatest)
 				if ordered && got != want {
 					t.Errorf("%v may be between %v and %v: %t", key, least, greatest, got)
@@ -240,10 +243,14 @@ func TestBoundsOfFloats(t *testing.T) {
 
 func TestAMaximumThatWasCutOffCoversLongerKeys(t *testing.T) {
 	for key, want := range map[string]bool{"a": false, "ab": true, "cd": true, "cdzz": true, "ce": false} {
-		if _, some := (box{{"ab", "cd"}}).narrow([]point{{key}}); some != want {
+		b := array.NewStringBuilder(memory.NewGoAllocator())
+		b.Append(key)
+		set := NewSet(columnsOf(t, "string"), 1)
+		set.Add([]arrow.Array{b.NewArray()})
+		if some := set.newBox().narrow(0, extent{"ab", "cd"}); some != want {
 			t.Errorf("%q: %t", key, some)
 		}
-		if _, some := (box{{}}).narrow([]point{{key}}); !some {
+		if !set.newBox().narrow(0, extent{}) {
 			t.Errorf("missing bounds exclude %q", key)
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 const (
@@ -18,8 +18,8 @@ const (
 	maxKeyGroups = 64
 )
 
-// Predicate returns a predicate that covers the rows with the keys, and as few others as possible. The arrays that were
-// passed to Add must still be valid. The predicate doesn't refer to them.
+// Predicate returns a predicate that covers the rows with the keys, and as few others as possible. The set must be
+// complete.
 //
 // Many keys become a [predicate.Batch], which is exact. Few keys are listed column by column, so that dictionaries of
 // data files can answer for them: a IN (1, 2) AND b IN (5, 6). That also covers (1, 6) if the keys are (1, 5) and
@@ -29,11 +29,7 @@ func (s *Set) Predicate() predicate.Expr {
 		return predicate.Lit(false)
 	}
 	if s.Len() > maxListed {
-		batch, err := s.batch()
-		if err != nil { // not for the types that Convert returns
-			return predicate.Lit(true)
-		}
-		return batch
+		return sortedOps.Equal(s.columns, s.sortedIndex())
 	}
 	var anyGroup []predicate.Expr
 	for _, group := range s.groups() {
@@ -46,49 +42,27 @@ func (s *Set) Predicate() predicate.Expr {
 	return predicate.AnyOf(anyGroup...)
 }
 
-// batch returns `a = ? AND b = ?` with the keys as its values.
-func (s *Set) batch() (predicate.Expr, error) {
-	conditions := make([]string, len(s.columns))
-	fields := make([]arrow.Field, len(s.columns))
-	for i, c := range s.columns {
-		conditions[i] = predicate.Col(c.Field.Name).String() + " = ?"
-		fields[i] = arrow.Field{Name: c.Field.Name, Type: s.added[0][i].DataType(), Nullable: true}
+// groups splits the numbers of the keys by the values of the column that has the fewest.
+func (s *Set) groups() [][]int32 {
+	all := make([]int32, s.Len())
+	for key := range all {
+		all[key] = int32(key)
 	}
-	statement, err := predicate.Prepare(strings.Join(conditions, " AND "))
-	if err != nil {
-		return nil, err
-	}
-	types := arrow.NewSchema(fields, nil)
-	batches := make([]arrow.RecordBatch, len(s.added))
-	for i, values := range s.added {
-		batches[i] = array.NewRecordBatch(types, values, int64(values[0].Len()))
-		defer batches[i].Release()
-	}
-	return statement.WithBatch(batches...)
-}
-
-// groups splits the keys by the values of the column that has the fewest.
-func (s *Set) groups() [][]origin {
-	best := [][]origin{s.origins}
+	best := [][]int32{all}
 	if len(s.columns) == 1 {
 		return best
 	}
 	fewest := maxKeyGroups + 1
-	for c := range s.columns {
-		var groups [][]origin
-		var value []byte
-		byValue := map[string]int{}
-		for _, o := range s.origins {
-			value = s.encodeValue(value[:0], c, s.added[o.batch][c], int(o.row))
-			g, known := byValue[string(value)]
-			if !known {
-				g, groups = len(groups), append(groups, nil)
-				byValue[string(value)] = g
+	for c := range s.values {
+		values := &s.values[c]
+		var groups [][]int32
+		for key := int32(0); int(key) < s.Len() && len(groups) < fewest; key++ {
+			g := slices.IndexFunc(groups, func(group []int32) bool { return equal(values, group[0], values, key) })
+			if g < 0 {
+				g = len(groups)
+				groups = append(groups, nil)
 			}
-			if len(groups) >= fewest {
-				break
-			}
-			groups[g] = append(groups[g], o)
+			groups[g] = append(groups[g], key)
 		}
 		if len(groups) < fewest {
 			best, fewest = groups, len(groups)
@@ -98,12 +72,10 @@ func (s *Set) groups() [][]origin {
 }
 
 // columnPredicate restricts column c to its values in some keys.
-func (s *Set) columnPredicate(c int, keys []origin) predicate.Expr {
+func (s *Set) columnPredicate(c int, keys []int32) predicate.Expr {
 	literals := make([]*predicate.Literal, len(keys))
-	for i, o := range keys {
-		v := cell.At(s.added[o.batch][c], s.columns[c].Type, int(o.row))
-		v.S = strings.Clone(v.S)
-		literals[i] = &predicate.Literal{Value: v}
+	for i, key := range keys {
+		literals[i] = &predicate.Literal{Value: s.value(c, key)}
 	}
 	slices.SortFunc(literals, func(a, b *predicate.Literal) int { return a.Value.Compare(b.Value) })
 	list := make([]predicate.Expr, 0, len(literals))
@@ -113,4 +85,21 @@ func (s *Set) columnPredicate(c int, keys []origin) predicate.Expr {
 		}
 	}
 	return &predicate.In{X: predicate.Col(s.columns[c].Field.Name), List: list}
+}
+
+// value returns a copy of what a key has in column c.
+func (s *Set) value(c int, key int32) predicate.Value {
+	values := &s.values[c]
+	v := predicate.Value{Type: s.columns[c].Type}
+	switch {
+	case v.Type.Kind == schema.Decimal:
+		v.D = decimal128.New(boxes.WideOf(values.Text(key)))
+	case values.HasTexts():
+		v.S = strings.Clone(values.Text(key))
+	case hasFloats(v.Type):
+		v.F = boxes.FloatOf(values.Numbers[key])
+	default:
+		v.I = values.Numbers[key]
+	}
+	return v
 }

@@ -65,9 +65,8 @@ type Search struct {
 	variant string // distinguishes the indexes of a file that are for other columns, types or zones
 
 	eagerRows atomic.Int64 // how many more rows may be indexed at first sight
-	// partitions and stored are the columns of the set that have bounds. A point has them in this order.
+	// partitions and stored are the columns of the set that have bounds.
 	partitions, stored []int
-	points             []point // sorted; nil if the keys have no bounds in data files
 
 	// These are made on first use: a search by indexes needs no compiled predicate, and other searches no index.
 	matcher  func() (*rows.Matcher, error)
@@ -78,9 +77,6 @@ type Search struct {
 func NewSearch(set *Set, o SearchOptions) *Search {
 	s := &Search{Predicate: set.Predicate(), set: set, o: o, variant: o.TableID, ownIndex: sync.OnceValue(set.index)}
 	s.partitions, s.stored = set.boundedColumns()
-	if len(s.stored) > 0 { // now, because the arrays of the set are only borrowed
-		s.points = set.points(slices.Concat(s.partitions, s.stored))
-	}
 	for _, c := range set.columns {
 		s.variant += fmt.Sprintf(" %q %d %s %d", c.Physical, c.Field.ID, c.Type, c.Field.Char)
 		if zone := o.Rows.Zone; zone != nil && c.Type.Kind == schema.Timestamp {
