@@ -37,8 +37,8 @@ type fileEdit struct {
 
 	copies     []*action.Add // files with the other rows, if the file is rewritten
 	copiedRows int64
-	postponed  bool     // the file is rewritten after the search: see place.go
-	placed     []newRow // the new rows that are in copies
+	postponed  bool    // the file is rewritten after the search: see place.go
+	placed     []int32 // the steps whose rows are in copies
 
 	// The rows that replace deleted ones are in one of three places.
 	replacedRows int64

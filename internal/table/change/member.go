@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/radix"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/schema"
@@ -33,7 +34,7 @@ type member struct {
 
 	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
-	counting []int             // the rows that take effect, in the order in which they do
+	counting []int32           // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
 
 	// inherited has the columns in which rows keep the value of the row that they replace, by their position in the
@@ -45,8 +46,8 @@ type member struct {
 
 	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
 	gaps       []gap
-	opaque     []string      // the columns whose types Arrow lacks, quoted
-	lastDelete map[int32]int // by key: the newest row of the batch that deletes it
+	opaque     []string // the columns whose types Arrow lacks, quoted
+	lastDelete []int32  // by row: the newest row of the batch that deletes the same key, or noRow
 }
 
 // admit checks the request, adds its keys to those of the merge, and converts its rows.
@@ -199,47 +200,97 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 
 // chooseRows decides between rows of the batch that have the same key.
 func (m *member) chooseRows() error {
+	m.counting = make([]int32, m.batch.NumRows())
+	for row := range m.counting {
+		m.counting[row] = int32(row)
+	}
 	if m.kind == existingRows {
-		for row := range int(m.batch.NumRows()) {
-			m.counting = append(m.counting, row)
-		}
 		return nil
 	}
-	latest := make(map[int32]int, len(m.keyOf))
+	latest := m.merge.borrowRowsByKey()
+	defer latest.clear(m.keyOf)
+	repeats := false
 	for row, key := range m.keyOf {
-		before, repeated := latest[key]
-		switch {
-		case key == keys.None && !m.o.InsertNullKeys:
+		if key == keys.None && !m.o.InsertNullKeys {
 			return m.keyError(row, "a NULL equals no row of the table, so the row would be inserted each time: "+
 				"leave it out, or set InsertNullKeys")
-		case key == keys.None, repeated && m.kind == deleteKeys:
+		}
+		if key == keys.None {
+			continue
+		}
+		before := latest[key]
+		repeated := before != noRow
+		repeats = repeats || repeated
+		switch {
+		case repeated && m.kind == deleteKeys:
 		case repeated && m.order == nil:
 			return m.keyError(row, fmt.Sprintf(
 				"row %d has the same key: leave one of them out, or say by OrderBy which one counts", before))
-		case !repeated || !m.isNewer(m.order, before, row):
-			latest[key] = row
+		case !repeated || !m.isNewer(m.order, int(before), row):
+			latest[key] = int32(row)
 		}
 	}
-	all := len(latest) == len(m.keyOf) || m.hasDrafts() // a draft may inherit from the row that it supersedes
-	for row, key := range m.keyOf {
-		if all || key == keys.None || latest[key] == row {
-			m.counting = append(m.counting, row)
-		}
-	}
-	if m.hasDrafts() && m.order != nil && len(latest) < len(m.keyOf) {
-		slices.SortStableFunc(m.counting, func(a, b int) int {
-			switch {
-			case m.keyOf[a] != m.keyOf[b] || m.keyOf[a] == keys.None: // only rows with one key are compared
-				return cmp.Compare(m.keyOf[a], m.keyOf[b])
-			case m.isNewer(m.order, a, b):
-				return 1
-			case m.isNewer(m.order, b, a):
-				return -1
-			}
-			return 0
-		})
+	switch {
+	case !repeats:
+	case m.hasDrafts(): // a draft may inherit from the row that it supersedes, so all rows count
+		m.sortCounting()
+	default:
+		superseded := func(row int32) bool { return m.keyOf[row] != keys.None && latest[m.keyOf[row]] != row }
+		m.counting = slices.DeleteFunc(m.counting, superseded)
 	}
 	return nil
+}
+
+// sortCounting sorts the rows that count by their keys' numbers, and those of one key from the oldest to the newest.
+func (m *member) sortCounting() {
+	pairs := make([]int64, len(m.counting))
+	for i, row := range m.counting {
+		pairs[i] = int64(m.keyOf[row])<<32 | int64(row)
+	}
+	radix.SortNumbers(pairs)
+	for i, pair := range pairs {
+		m.counting[i] = int32(pair)
+	}
+	byAge := func(a, b int32) int {
+		switch {
+		case m.isNewer(m.order, int(a), int(b)):
+			return 1
+		case m.isNewer(m.order, int(b), int(a)):
+			return -1
+		}
+		return 0
+	}
+	for start, end := 0, 0; start < len(pairs); start = end {
+		key := pairs[start] >> 32
+		for end < len(pairs) && pairs[end]>>32 == key {
+			end++
+		}
+		if key != keys.None {
+			slices.SortStableFunc(m.counting[start:end], byAge)
+		}
+	}
+}
+
+// rowsByKey has a row of one member's batch for each key of a merge, or noRow.
+type rowsByKey []int32
+
+// borrowRowsByKey returns a list without rows, which the caller clears afterwards. All members use the same memory, so
+// the work of each depends only on its own rows.
+func (m *merge) borrowRowsByKey() rowsByKey {
+	m.spare = slices.Grow(m.spare, m.keys.Len()-len(m.spare))
+	for len(m.spare) < m.keys.Len() {
+		m.spare = append(m.spare, noRow)
+	}
+	return m.spare
+}
+
+// clear removes the rows of some keys.
+func (r rowsByKey) clear(keyOf []int32) {
+	for _, key := range keyOf {
+		if key != keys.None {
+			r[key] = noRow
+		}
+	}
 }
 
 // isNewer reports whether value i of an array is larger than the value OrderBy in a row of the batch. NULL is smallest.
@@ -288,7 +339,15 @@ func (m *member) keyError(row int, reason string) error {
 
 // conform checks the rows that may be written against the table's rules. Other rows need no more than their keys.
 func (m *member) conform(given arrow.RecordBatch) error {
-	written := slices.DeleteFunc(slices.Clone(m.counting), m.deletes)
+	if m.kind == deleteKeys {
+		return nil
+	}
+	written := make([]int, 0, len(m.counting))
+	for _, row := range m.counting {
+		if !m.deletes(int(row)) {
+			written = append(written, int(row))
+		}
+	}
 	if len(written) == 0 {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +43,7 @@ type merge struct {
 	keyColumns []*schema.Column
 	keys       *keys.Set
 	search     *keys.Search
+	spare      rowsByKey // see borrowRowsByKey
 
 	steps     []step
 	firstStep []int32           // by key; noStep if only refused members have the key
@@ -55,8 +55,8 @@ type merge struct {
 
 	outcome *outcome // of the current attempt
 
-	mu    sync.Mutex              // guards the rest, and owned, during the search
-	found map[action.Key][]oldRow // by file, over all attempts
+	mu    sync.Mutex             // guards the rest, and owned, during the search
+	found map[action.Key]oldRows // by file, over all attempts
 	// These are nil unless the merge has several requests (merge_refuse.go).
 	refusals   map[*member]error // the members that would erase a value
 	wouldErase map[int32]error   // by step: the loss if no earlier step replaced the stored row
@@ -93,7 +93,7 @@ func (m *merge) release() {
 func (m *merge) prepare(requests []*request) error {
 	first := requests[0]
 	m.mem = zeroed.Allocator(first.o.Files.Allocator)
-	m.found = map[action.Key][]oldRow{}
+	m.found = map[action.Key]oldRows{}
 	if len(requests) > 1 {
 		m.refusals = map[*member]error{}
 		m.wouldErase = map[int32]error{}
@@ -186,6 +186,11 @@ func (m *merge) addColumns(requests []*request) error {
 
 // chainSteps makes a step of each row that counts, and links the steps of each key.
 func (m *merge) chainSteps() error {
+	rows := 0
+	for _, one := range m.members {
+		rows += len(one.counting)
+	}
+	m.steps = make([]step, 0, rows)
 	var stored int32
 	for i, one := range m.members {
 		if one.refused != nil || len(one.counting) == 0 {
@@ -199,18 +204,22 @@ func (m *merge) chainSteps() error {
 			one.keyOf = m.keys.Find(values)
 		}
 		for _, row := range one.counting {
-			s := step{member: int32(i), row: int32(row), stored: noRow, key: one.keyOf[row]}
-			if !one.deletes(row) {
+			s := step{member: int32(i), row: row, stored: noRow, key: one.keyOf[row]}
+			if !one.deletes(int(row)) {
 				s.stored = stored
 				stored++
 			}
 			m.steps = append(m.steps, s)
 		}
+		one.counting = nil
 		m.noteCompared(one)
 		m.noteInherited(one)
 		m.noteGuarded(one)
 	}
-	m.firstStep = slices.Repeat([]int32{noStep}, m.keys.Len())
+	m.firstStep = m.borrowRowsByKey() // no member needs the list any more
+	for key := range m.firstStep {
+		m.firstStep[key] = noStep
+	}
 	for i := len(m.steps) - 1; i >= 0; i-- {
 		if s := &m.steps[i]; s.key != keys.None {
 			s.next, m.firstStep[s.key] = m.firstStep[s.key], int32(i)
@@ -321,7 +330,7 @@ func (m *merge) work() Work {
 	if m.readsOldRows() || m.mayKeepRows() || updatesOnly {
 		w.Rest = m.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
-		w.Insert = func(_ context.Context, _ *View, write batchSink) error { return m.write(m.play(nil), write) }
+		w.Insert = func(_ context.Context, _ *View, write batchSink) error { return m.write(m.play(foundRows{}), write) }
 	}
 	if m.mayPlace() {
 		w.placer = m
@@ -337,7 +346,10 @@ func (m *merge) writeRest(_ context.Context, _ *View, _ []File, write batchSink)
 // write writes the new rows of an outcome that have no place in a rewritten file. A row that replaces another keeps
 // that row's id.
 func (m *merge) write(o *outcome, write batchSink) error {
-	list := slices.DeleteFunc(slices.Clone(o.newRows), func(r newRow) bool { return o.replaced[r.step].placed })
+	list := o.newRows
+	if o.placed != nil {
+		list = slices.DeleteFunc(slices.Clone(list), func(r newRow) bool { return o.placed[r.step] })
+	}
 	if len(list) == 0 {
 		return nil
 	}
@@ -347,12 +359,13 @@ func (m *merge) write(o *outcome, write batchSink) error {
 	}
 	result := &datafile.Rows{RecordBatch: batch}
 	defer result.Release()
-	if slices.ContainsFunc(list, newRow.inheritsID) {
+	inheritsID := func(r newRow) bool { return r.updates != noRow && o.old.at(r.updates).hasID }
+	if m.view.tracksRows() && slices.ContainsFunc(list, inheritsID) {
 		ids := array.NewInt64Builder(m.mem)
 		defer ids.Release()
 		for _, r := range list {
-			if r.inheritsID() {
-				ids.Append(r.updates.id)
+			if inheritsID(r) {
+				ids.Append(o.old.at(r.updates).id)
 			} else {
 				ids.AppendNull()
 			}
@@ -366,38 +379,44 @@ func (m *merge) write(o *outcome, write batchSink) error {
 func (m *merge) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
 	positions := make([]int, len(list))
 	for i, r := range list {
-		positions[i] = m.position(o, r)
+		positions[i] = m.position(o, r.step)
 	}
 	return takeRows(o.rows, positions, m.mem)
 }
 
-// position returns where a new row is in the rows of an outcome.
-func (m *merge) position(o *outcome, r newRow) int {
-	return cmp.Or(o.finished[r.step], int(m.steps[r.step].stored))
+// position returns where the row of a step is in the rows of an outcome.
+func (m *merge) position(o *outcome, step int32) int {
+	if o.finished != nil && o.finished[step] != 0 {
+		return int(o.finished[step])
+	}
+	return int(m.steps[step].stored)
 }
 
 // changeData writes the net effect of the merge. Readers can't order the changes of one version, so a row that one
 // member wrote and a later one replaced doesn't appear.
 func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) error {
-	newRows, updated := map[string][]newRow{}, map[*oldRow]bool{}
+	newRows := map[string][]newRow{}
+	updated := make([]bool, m.outcome.old.len)
 	for _, r := range m.outcome.newRows {
-		if r.updates == nil {
+		if r.updates == noRow {
 			newRows[typeInsert] = append(newRows[typeInsert], r)
 		} else {
-			newRows[typePostimage], updated[r.updates] = append(newRows[typePostimage], r), true
+			newRows[typePostimage] = append(newRows[typePostimage], r)
+			updated[r.updates] = true
 		}
 	}
 	var sources []feedSource
-	for _, f := range files {
+	for _, f := range files { // these were settled in the same order
 		positions := map[string][]int64{}
-		old := m.found[f.Key()]
-		for i := range old {
-			if r := &old[i]; updated[r] {
+		old := m.found[f.Key()].rows
+		for i, r := range old {
+			if updated[i] {
 				positions[typePreimage] = append(positions[typePreimage], r.Row)
 			} else if r.deletedBy != noStep {
 				positions[typeDelete] = append(positions[typeDelete], r.Row)
 			}
 		}
+		updated = updated[len(old):]
 		for changeType, rows := range positions {
 			sources = append(sources, feedSource{f.Add, deletionvector.Of(rows...), changeType})
 		}

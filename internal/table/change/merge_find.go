@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -20,11 +21,60 @@ import (
 
 // An oldRow is a row of the table that has one of the keys.
 type oldRow struct {
-	keys.Match
+	Row       int64 // physical position in its file
+	Key       int32
 	deletedBy int32 // the step that deletes or replaces it; noStep if it stays
-	hasID     bool
-	id        int64 // of row tracking
-	values    place // only if new rows inherit values
+}
+
+// oldRows are the rows of one file that have one of the keys.
+type oldRows struct {
+	rows    []oldRow
+	kept    []keptRow           // parallel to rows; nil unless new rows inherit ids or values
+	batches []arrow.RecordBatch // only if new rows inherit values
+}
+
+// A keptRow has what a new row may inherit of an old one.
+type keptRow struct {
+	id         int64 // of row tracking
+	batch, row int32 // where its values are
+	hasID      bool
+}
+
+// foundRows numbers the old rows of some files, one file after the other.
+type foundRows struct {
+	files []oldRows // none is empty
+	ends  []int32   // by file: the number after that of its last row
+	len   int32
+}
+
+func (f *foundRows) add(file oldRows) error {
+	if len(file.rows) > math.MaxInt32-int(f.len) {
+		return fmt.Errorf("more than %d rows of the table have one of the keys: split the batch", math.MaxInt32)
+	}
+	if len(file.rows) > 0 {
+		f.len += int32(len(file.rows))
+		f.files = append(f.files, file)
+		f.ends = append(f.ends, f.len)
+	}
+	return nil
+}
+
+// fileOf returns the file of a row, and the row's position in the file's lists.
+func (f *foundRows) fileOf(number int32) (*oldRows, int) {
+	i, _ := slices.BinarySearch(f.ends, number+1)
+	return &f.files[i], len(f.files[i].rows) - int(f.ends[i]-number)
+}
+
+// at returns what was kept of a row.
+func (f *foundRows) at(number int32) keptRow {
+	file, i := f.fileOf(number)
+	return file.kept[i]
+}
+
+// values returns where the values of a row are.
+func (f *foundRows) values(number int32) place {
+	file, i := f.fileOf(number)
+	return place{file.batches[file.kept[i].batch], int(file.kept[i].row)}
 }
 
 // find implements [Work].Find.
@@ -35,18 +85,21 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	}
 	old := make([]oldRow, len(matches))
 	for i, match := range matches {
-		old[i].Match = match
+		old[i] = oldRow{Row: match.Row, Key: match.Key, deletedBy: m.firstStep[match.Key]}
 	}
-	if len(old) > 0 && (m.readsOldRows() || len(m.guarded) > 0) {
-		if err := m.readOldRows(ctx, v, f, keys.Positions(matches), old); err != nil {
+	found := oldRows{rows: old}
+	switch {
+	case len(old) == 0:
+	case m.readsOldRows() || len(m.guarded) > 0:
+		if err := m.readOldRows(ctx, v, f, keys.Positions(matches), &found); err != nil {
 			return Marks{}, err
 		}
-	} else {
+	case m.mayKeepRows():
 		for i := range old {
 			old[i].deletedBy = m.deleterOf(old[i].Key, place{})
 		}
 	}
-	var deleted []int64
+	deleted := make([]int64, 0, len(old))
 	for _, r := range old {
 		if r.deletedBy != noStep {
 			deleted = append(deleted, r.Row)
@@ -60,7 +113,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.found[f.Key()] = old
+	m.found[f.Key()] = found
 	if len(m.refusals) > 0 { // the merge will fail, so rewriting the file would be wasted
 		return Marks{}, nil
 	}
@@ -70,7 +123,7 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
 // new rows inherit. It checks that no row loses a value.
 func (m *merge) readOldRows(
-	ctx context.Context, v *View, f File, positions *deletionvector.Vector, old []oldRow,
+	ctx context.Context, v *View, f File, positions *deletionvector.Vector, found *oldRows,
 ) error {
 	o := datafile.ReadOptions{
 		Allocator: m.mem, Columns: append([]string{}, m.compared...), Among: positions,
@@ -86,6 +139,10 @@ func (m *merge) readOldRows(
 		return err
 	}
 	defer leave()
+	old := found.rows // those that are yet to be read
+	if v.tracksRows() || len(m.inherited) > 0 {
+		found.kept = make([]keptRow, 0, len(old))
+	}
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
 			return err
@@ -94,10 +151,10 @@ func (m *merge) readOldRows(
 		if n > len(old) {
 			return fmt.Errorf("%s has more rows than were found", f.Path)
 		}
-		var values arrow.RecordBatch
 		if len(m.inherited) > 0 {
-			values = rows.RecordBatch
+			values := rows.RecordBatch
 			values.Retain()
+			found.batches = append(found.batches, values)
 			m.mu.Lock()
 			m.own(values)
 			m.mu.Unlock()
@@ -106,15 +163,19 @@ func (m *merge) readOldRows(
 			r := &old[i]
 			at := place{rows.RecordBatch, i}
 			r.deletedBy = m.deleterOf(r.Key, at)
-			r.values = place{values, i}
 			if r.deletedBy != noStep && !v.appendOnly() { // such a table refuses to replace the row in any case
 				if err := m.checkOldRow(r, at); err != nil {
 					return err
 				}
 			}
-			if rows.IDs != nil && rows.IDs.IsValid(i) {
-				r.id, r.hasID = rows.IDs.Value(i), true
+			if found.kept == nil {
+				continue
 			}
+			kept := keptRow{batch: int32(len(found.batches) - 1), row: int32(i)}
+			if rows.IDs != nil && rows.IDs.IsValid(i) {
+				kept.id, kept.hasID = rows.IDs.Value(i), true
+			}
+			found.kept = append(found.kept, kept)
 		}
 		old = old[n:]
 	}

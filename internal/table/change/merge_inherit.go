@@ -140,8 +140,8 @@ func (m *merge) valueOf(o *outcome, s int32, c int) place { return m.fieldOf(o, 
 func (m *merge) fieldOf(o *outcome, s int32, path fieldPath) place {
 	for m.members[m.steps[s].member].inherits(m.steps[s].row, path[0]) || m.keepsField(&m.steps[s], path) {
 		replaced := &o.replaced[s]
-		if replaced.old != nil {
-			return replaced.old.values
+		if replaced.old != noRow {
+			return o.old.values(replaced.old)
 		}
 		if replaced.step == noStep {
 			break
@@ -169,11 +169,11 @@ func (m *merge) finishDrafts(o *outcome) error {
 	}
 	defer gathered.Release()
 	batches := []arrow.RecordBatch{m.rows}
-	o.finished = make(map[int32]int, len(steps))
+	o.finished = make([]uint32, len(m.steps))
 	for from, to := 0, 0; from < len(steps); from = to {
 		one := m.steps[steps[from]].member
 		for ; to < len(steps) && m.steps[steps[to]].member == one; to++ {
-			o.finished[steps[to]] = int(m.rows.NumRows()) + to
+			o.finished[steps[to]] = uint32(m.rows.NumRows()) + uint32(to)
 		}
 		rows := gathered.NewSlice(int64(from), int64(to))
 		finished, err := m.members[one].finish(o, steps[from:to], rows)

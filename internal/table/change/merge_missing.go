@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -268,8 +269,11 @@ func (m *member) adviceForLists() string {
 // key again, and that row replaces nothing.
 func (m *merge) deletesRow(s *step, valueOf func(c int) place) bool {
 	one := m.members[s.member]
-	row, deletes := one.lastDelete[s.key]
-	return s.stored == noRow || deletes && !m.isTooLate(one, row, valueOf)
+	if s.stored == noRow {
+		return true
+	}
+	deletes := one.lastDelete != nil && one.lastDelete[s.row] != noRow
+	return deletes && !m.isTooLate(one, int(one.lastDelete[s.row]), valueOf)
 }
 
 func lossError(s *step, path, advice string) error {
@@ -321,11 +325,20 @@ func (m *member) findLastDeletes() {
 	if len(m.gaps) == 0 || m.deleted == nil {
 		return
 	}
-	m.lastDelete = map[int32]int{}
+	last := m.merge.borrowRowsByKey()
+	defer last.clear(m.keyOf)
 	for row, key := range m.keyOf {
-		before, repeated := m.lastDelete[key]
-		if m.deletes(row) && (!repeated || m.order == nil || !m.isNewer(m.order, before, row)) {
-			m.lastDelete[key] = row
+		if key == keys.None || !m.deletes(row) {
+			continue
+		}
+		if last[key] == noRow || m.order == nil || !m.isNewer(m.order, int(last[key]), row) {
+			last[key] = int32(row)
+		}
+	}
+	m.lastDelete = slices.Repeat([]int32{noRow}, len(m.keyOf))
+	for row, key := range m.keyOf {
+		if key != keys.None {
+			m.lastDelete[row] = last[key]
 		}
 	}
 }

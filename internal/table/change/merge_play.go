@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,37 +15,36 @@ type outcome struct {
 	replaced []replacedRow // by step
 	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
 
+	old    foundRows // the rows of the table that have a key
+	placed []bool    // by step: its row is written with the file of the row that it updates; nil if none is
+
 	rows     arrow.RecordBatch // merge.rows, and after them the finished drafts
-	finished map[int32]int     // the position of a step's finished draft in rows
+	finished []uint32          // by step: the position of its finished draft in rows, or 0; nil without drafts
 }
 
 // A replacedRow is the row whose place the row of a step takes.
 type replacedRow struct {
-	old     *oldRow // nil unless it is a row of the table
-	step    int32   // noStep unless it is the row of an earlier step
-	inserts bool    // the step inserts its row, and no later step of the same member replaces it
-	counted bool    // the member counts the step's row as updated
-	placed  bool    // the step's row is written with the file of the row that it updates
+	old     int32 // its number in outcome.old; noRow unless it is a row of the table
+	step    int32 // noStep unless it is the row of an earlier step
+	inserts bool  // the step inserts its row, and no later step of the same member replaces it
+	counted bool  // the member counts the step's row as updated
 }
 
 // A newRow is a row that a step inserts.
 type newRow struct {
 	step    int32
-	updates *oldRow // the row of the table whose place it takes, directly or through earlier steps; nil if none
+	updates int32 // the row in outcome.old whose place it takes, directly or through earlier steps; noRow if none
 }
-
-func (r newRow) inheritsID() bool { return r.updates != nil && r.updates.hasID }
 
 // rowCounts are as in [Result].
 type rowCounts struct{ deleted, inserted, updated int64 }
 
 // settle computes the outcome of an attempt.
 func (m *merge) settle(files []File) (s settlement, err error) {
-	var old []*oldRow
+	var old foundRows
 	for _, f := range files {
-		found := m.found[f.Key()]
-		for i := range found {
-			old = append(old, &found[i])
+		if err := old.add(m.found[f.Key()]); err != nil {
+			return s, err
 		}
 	}
 	m.outcome = m.play(old)
@@ -62,7 +60,7 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 		return s, err
 	}
 	for _, r := range m.outcome.newRows {
-		if r.updates != nil {
+		if r.updates != noRow {
 			s.updated++
 		}
 	}
@@ -71,54 +69,84 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 }
 
 // play runs the steps of each key in order, on the given rows of the table.
-func (m *merge) play(old []*oldRow) *outcome {
+func (m *merge) play(old foundRows) *outcome {
 	o := &outcome{
-		counts: make([]rowCounts, len(m.members)), rows: m.rows,
-		replaced: slices.Repeat([]replacedRow{{step: noStep}}, len(m.steps)),
+		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old,
+		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(m.steps)),
 	}
-	firstDeleted := make([]*oldRow, len(m.steps)) // by step
-	oldUntil := make([]int32, len(m.firstStep))   // by key: all steps before this one leave an old row in the table
-	for _, r := range old {
-		oldUntil[r.Key] = max(oldUntil[r.Key], r.deletedBy)
-		if r.deletedBy != noStep {
-			o.counts[m.steps[r.deletedBy].member].deleted++
-			firstDeleted[r.deletedBy] = cmp.Or(firstDeleted[r.deletedBy], r)
-		}
-	}
-	var live []newRow // the rows that earlier steps of the key have inserted
+	oldUntil := m.deleteOld(o)
+	left := slices.Repeat([]newRow{{step: noStep}}, len(m.steps)) // by step
+	var live []newRow                                             // the rows that earlier steps of the key have inserted
 	for key, first := range m.firstStep {
 		live = live[:0]
 		for s := first; s != noStep; s = m.steps[s].next {
-			live = m.playStep(o, s, live, firstDeleted[s], oldUntil[key])
+			live = m.playStep(o, s, live, oldUntil[key])
 		}
-		o.newRows = append(o.newRows, live...)
+		for _, r := range live {
+			left[r.step] = r
+		}
 	}
 	for s, step := range m.steps {
 		if step.key == keys.None && step.stored != noRow && !m.members[step.member].o.UpdateOnly {
-			o.newRows = append(o.newRows, newRow{step: int32(s)})
+			left[s] = newRow{int32(s), noRow}
 			o.counts[step.member].inserted++
 			o.replaced[s].inserts = true
 		}
 	}
-	slices.SortFunc(o.newRows, func(a, b newRow) int { return cmp.Compare(a.step, b.step) })
+	o.newRows = slices.DeleteFunc(left, func(r newRow) bool { return r.step == noStep })
 	return o
 }
 
-// playStep applies step s to the new rows of its key, and returns those that are left. deleted is an old row that the
-// step deletes, or nil.
-func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, oldUntil int32) []newRow {
+// deleteOld counts the old rows that steps delete, and notes the first one of each step. It returns a step for each
+// key: all steps before that one leave an old row in the table.
+//
+// The rows are in no order of their keys, so most accesses miss the processor's cache. Each gets a short loop, in
+// which the processor waits for many rows at once.
+func (m *merge) deleteOld(o *outcome) (oldUntil []int32) {
+	oldUntil = make([]int32, len(m.firstStep))
+	number := o.old.len
+	for _, file := range slices.Backward(o.old.files) { // so that the first row is noted last
+		for _, r := range slices.Backward(file.rows) {
+			number--
+			if r.deletedBy != noStep {
+				o.replaced[r.deletedBy].old = number
+			}
+		}
+		for _, r := range file.rows {
+			oldUntil[r.Key] = max(oldUntil[r.Key], r.deletedBy)
+		}
+		for _, r := range file.rows {
+			if r.deletedBy != noStep {
+				o.counts[m.memberOf(r.deletedBy)].deleted++
+			}
+		}
+	}
+	return oldUntil
+}
+
+// memberOf returns the member of a step. A large call is merged alone, so its steps needn't be loaded.
+func (m *merge) memberOf(step int32) int32 {
+	if len(m.members) == 1 {
+		return 0
+	}
+	return m.steps[step].member
+}
+
+// playStep applies step s to the new rows of its key, and returns those that are left.
+func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []newRow {
 	step := &m.steps[s]
 	counts := &o.counts[step.member]
 	if m.members[step.member].kind == existingRows {
 		counts.inserted++
-		return append(live, newRow{step: s})
+		return append(live, newRow{s, noRow})
 	}
 	if err := m.checkNewRows(o, step, live); err != nil {
 		o.losses = append(o.losses, stepLoss{s, err})
 		return live
 	}
 	replaced := &o.replaced[s]
-	replaced.old, replaced.counted = deleted, deleted != nil
+	updates := replaced.old
+	replaced.counted = updates != noRow
 	live = slices.DeleteFunc(live, func(r newRow) bool {
 		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
 			return false
@@ -132,13 +160,16 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, ol
 		} else {
 			counts.deleted, replaced.counted = counts.deleted+1, true
 		}
-		deleted, replaced.step = cmp.Or(deleted, r.updates), min(replaced.step, r.step)
+		if updates == noRow {
+			updates = r.updates
+		}
+		replaced.step = min(replaced.step, r.step)
 		return true
 	})
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
 		return live
 	}
-	if m.members[step.member].o.UpdateOnly && replaced.old == nil && replaced.step == noStep {
+	if m.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
 		return live
 	}
 	counts.inserted++
@@ -146,5 +177,5 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, deleted *oldRow, ol
 	if replaced.counted {
 		counts.updated++
 	}
-	return append(live, newRow{s, deleted})
+	return append(live, newRow{s, updates})
 }

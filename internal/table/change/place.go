@@ -58,7 +58,7 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 		return nil
 	}
 	m := x.work.placer
-	successors := m.successors(files)
+	successors := m.successors()
 	for _, f := range files {
 		e := x.edits[f.Key()]
 		if !e.postponed {
@@ -74,18 +74,20 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 	return postponed
 }
 
-// successors returns for each key the new row that updates its old row. If a key has no such row, or several old rows,
-// the element is zero. So the values of a successor depend on no file but that of its old row.
-func (m *merge) successors(files []File) []newRow {
-	oldRows, successors := make([]int, len(m.firstStep)), make([]newRow, len(m.firstStep))
-	for _, f := range files {
-		for _, r := range m.found[f.Key()] {
-			oldRows[r.Key]++
+// successors returns for each key the step whose row updates its old row. If a key has no such row, or several old
+// rows, the element is noStep. So the values of a successor depend on no file but that of its old row.
+func (m *merge) successors() []int32 {
+	const several = 2
+	oldRows := make([]uint8, len(m.firstStep))
+	for _, file := range m.outcome.old.files {
+		for _, r := range file.rows {
+			oldRows[r.Key] = min(oldRows[r.Key]+1, several)
 		}
 	}
+	successors := slices.Repeat([]int32{noStep}, len(m.firstStep))
 	for _, r := range m.outcome.newRows {
-		if r.updates != nil && oldRows[r.updates.Key] == 1 {
-			successors[r.updates.Key] = r
+		if key := m.steps[r.step].key; r.updates != noRow && oldRows[key] == 1 {
+			successors[key] = r.step
 		}
 	}
 	return successors
@@ -93,29 +95,33 @@ func (m *merge) successors(files []File) []newRow {
 
 // placeIn returns the successors of the rows that a file loses, in the file's order, and takes them from Rest. It
 // returns nil unless each of these rows has a successor in the same partition.
-func (m *merge) placeIn(f File, successors []newRow) (placed []newRow) {
-	for _, r := range m.found[f.Key()] {
-		if r.deletedBy == noStep {
-			continue
+func (m *merge) placeIn(f File, successors []int32) (placed []int32) {
+	old := m.found[f.Key()].rows
+	placed = make([]int32, 0, len(old))
+	for _, r := range old {
+		if r.deletedBy != noStep {
+			placed = append(placed, successors[r.Key])
 		}
-		if successors[r.Key].updates == nil {
-			return nil
-		}
-		placed = append(placed, successors[r.Key])
+	}
+	if len(placed) == 0 || slices.Contains(placed, noStep) {
+		return nil
 	}
 	for _, name := range m.view.Schema.PartitionColumns {
 		if !m.inPartition(f, name, placed) {
 			return nil
 		}
 	}
-	for _, r := range placed {
-		m.outcome.replaced[r.step].placed = true
+	if m.outcome.placed == nil {
+		m.outcome.placed = make([]bool, len(m.steps))
+	}
+	for _, step := range placed {
+		m.outcome.placed[step] = true
 	}
 	return placed
 }
 
-// inPartition reports whether some new rows have a file's value of a partition column. In doubt, they don't.
-func (m *merge) inPartition(f File, name string, list []newRow) bool {
+// inPartition reports whether the rows of some steps have a file's value of a partition column. In doubt, they don't.
+func (m *merge) inPartition(f File, name string, steps []int32) bool {
 	c, err := m.view.Schema.Lookup(name)
 	if err != nil {
 		return false
@@ -127,8 +133,8 @@ func (m *merge) inPartition(f File, name string, list []newRow) bool {
 		return false
 	}
 	values := m.outcome.rows.Column(at[0])
-	return arrow.TypeEqual(value.DataType(), values.DataType()) && !slices.ContainsFunc(list, func(r newRow) bool {
-		return !datacolumn.SameValue(value, 0, values, m.position(m.outcome, r))
+	return arrow.TypeEqual(value.DataType(), values.DataType()) && !slices.ContainsFunc(steps, func(step int32) bool {
+		return !datacolumn.SameValue(value, 0, values, m.position(m.outcome, step))
 	})
 }
 
@@ -150,7 +156,11 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 // patched, the new rows come last.
 func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
 	m := x.work.placer
-	taken, err := m.take(m.outcome, e.placed)
+	positions := make([]int, len(e.placed))
+	for i, step := range e.placed {
+		positions[i] = m.position(m.outcome, step)
+	}
+	taken, err := takeRows(m.outcome.rows, positions, m.mem)
 	if err != nil {
 		return err
 	}
