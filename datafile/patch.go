@@ -43,7 +43,8 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (writte
 	if !MayPatch(add) || slices.ContainsFunc(patch.Columns, partitions) {
 		return false, nil
 	}
-	p := &patcher{w: w, positions: slices.Collect(patch.Positions.All())}
+	p := &patcher{w: w, positions: make([]int64, 0, patch.Positions.Cardinality())}
+	p.positions = slices.AppendSeq(p.positions, patch.Positions.All())
 	defer func() { datacolumn.Release(p.values) }()
 	if err = p.prepare(patch); err == nil {
 		o := ReadOptions{Allocator: &w.brief, Columns: append([]string{}, patch.Columns...)}
@@ -85,7 +86,7 @@ func (p *patcher) prepare(patch Patch) error {
 			}
 			pieces = append(pieces, batch.Column(t.fileColumns[field]))
 		}
-		values, err := array.Concatenate(pieces, p.w.o.Allocator)
+		values, err := p.join(pieces)
 		if err != nil {
 			return err
 		}
@@ -96,6 +97,14 @@ func (p *patcher) prepare(patch Patch) error {
 		}
 	}
 	return nil
+}
+
+// join returns the values of some arrays as one. The caller releases the result.
+func (p *patcher) join(pieces []arrow.Array) (arrow.Array, error) {
+	if len(pieces) == 1 { // a copy would double the memory of a large upsert's rows
+		return array.NewSlice(pieces[0], 0, int64(pieces[0].Len())), nil
+	}
+	return array.Concatenate(pieces, p.w.o.Allocator)
 }
 
 // group writes a row group. Before the first one, it checks that all of them can be copied.

@@ -114,14 +114,20 @@ func (b *Builder) sorted(codes []int32) *Column {
 // columnOfNumbers is like [Builder.sorted].
 func columnOfNumbers(numbers []int64, codes []int32) *Column {
 	sorted := slices.Clone(numbers)
-	radix.SortNumbers(sorted)
+	var rows []int32
+	if len(codes) > 0 {
+		rows = firstRows(len(codes))
+	}
+	radix.SortWithRows(sorted, rows)
+	code := int32(0)
+	for i, row := range rows {
+		code += oneIf(sorted[i] != sorted[max(i-1, 0)])
+		codes[row] = code
+	}
 	c := &Column{numbers: trimmed(slices.Compact(sorted)), codes: codes}
 	c.distinct = len(c.numbers)
 	if c.distinct > 0 {
 		c.divide()
-	}
-	for row := range codes {
-		codes[row] = c.below(numbers[row])
 	}
 	return c
 }

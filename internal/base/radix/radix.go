@@ -12,11 +12,11 @@ import (
 const fewNumbers = 24
 
 // SortNumbers sorts numbers.
-func SortNumbers(numbers []int64) { sortWithRows(numbers, nil) }
+func SortNumbers(numbers []int64) { SortWithRows(numbers, nil) }
 
-// sortWithRows sorts numbers, beginning with the highest bits in which they differ. rows is nil, or is moved along with
-// the numbers.
-func sortWithRows(numbers []int64, rows []int32) {
+// SortWithRows sorts numbers, beginning with the highest bits in which they differ. rows is nil, or is moved along with
+// the numbers. Equal numbers end in any order.
+func SortWithRows(numbers []int64, rows []int32) {
 	if len(numbers) <= fewNumbers {
 		insertionSort(numbers, rows)
 		return
@@ -42,9 +42,9 @@ func sortWithRows(numbers []int64, rows []int32) {
 		switch {
 		case b.end-start < 2:
 		case rows == nil:
-			sortWithRows(numbers[start:b.end], nil)
+			SortWithRows(numbers[start:b.end], nil)
 		default:
-			sortWithRows(numbers[start:b.end], rows[start:b.end])
+			SortWithRows(numbers[start:b.end], rows[start:b.end])
 		}
 		start = b.end
 	}

@@ -45,7 +45,7 @@ func rank(text func(int32) string, rows []int32, ranks []int64, depth, before in
 	for i, row := range rows {
 		words[i] = wordOf(text(row)[depth:])
 	}
-	sortWithRows(words, rows)
+	SortWithRows(words, rows)
 	for start, end := 0, 0; start < len(rows); start = end {
 		word := words[start]
 		for ; end < len(rows) && words[end] == word; end++ {

@@ -137,7 +137,10 @@ func (s *Search) Live(ctx context.Context, add *action.Add) (matches []Match, fi
 	if unreadable != nil {
 		return nil, 0, unreadable
 	}
-	return slices.DeleteFunc(matches, func(m Match) bool { return deleted.Contains(m.Row) }), fileRows, nil
+	if deleted.Cardinality() > 0 {
+		matches = slices.DeleteFunc(matches, func(m Match) bool { return deleted.Contains(m.Row) })
+	}
+	return matches, fileRows, nil
 }
 
 const largeFileBytes = 16 << 20

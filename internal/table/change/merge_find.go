@@ -139,7 +139,9 @@ func (m *merge) readOldRows(
 		return err
 	}
 	defer leave()
-	old := found.rows // those that are yet to be read
+	mayKeep := m.mayKeepRows()
+	mayLose := len(m.guarded) > 0 && !v.appendOnly() // such a table refuses to replace a row in any case
+	old := found.rows                                // those that are yet to be read
 	if v.tracksRows() || len(m.inherited) > 0 {
 		found.kept = make([]keptRow, 0, len(old))
 	}
@@ -162,8 +164,10 @@ func (m *merge) readOldRows(
 		for i := range old[:n] {
 			r := &old[i]
 			at := place{rows.RecordBatch, i}
-			r.deletedBy = m.deleterOf(r.Key, at)
-			if r.deletedBy != noStep && !v.appendOnly() { // such a table refuses to replace the row in any case
+			if mayKeep {
+				r.deletedBy = m.deleterOf(r.Key, at)
+			}
+			if r.deletedBy != noStep && mayLose {
 				if err := m.checkOldRow(r, at); err != nil {
 					return err
 				}

@@ -76,7 +76,8 @@ func (m *merge) play(old foundRows) *outcome {
 	}
 	oldUntil := m.deleteOld(o)
 	left := slices.Repeat([]newRow{{step: noStep}}, len(m.steps)) // by step
-	var live []newRow                                             // the rows that earlier steps of the key have inserted
+
+	var live []newRow // the rows that earlier steps of the key have inserted
 	for key, first := range m.firstStep {
 		live = live[:0]
 		for s := first; s != noStep; s = m.steps[s].next {
