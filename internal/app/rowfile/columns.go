@@ -27,7 +27,7 @@ func (c *columns) count(bytes int64) error {
 		return nil
 	}
 	c.bytes += bytes
-	return c.o.checkUpsertBytes(c.bytes)
+	return c.o.checkUpsertBytes(0, c.bytes) // Whole also counts the rows
 }
 
 // A column has a type, or the evidence for one.

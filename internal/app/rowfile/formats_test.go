@@ -184,12 +184,12 @@ func TestSeveralSources(t *testing.T) {
 		t.Errorf("got %s, and the last row at %s", got, r.Place(6))
 	}
 	for want, r := range map[string]*Reader{
-		"MaxUpsertBytes, 100":            pipes(t, Options{}, nil, files["Parquet"], files["Parquet"]),
+		"MaxUpsertBytes, 500":            pipes(t, Options{}, nil, files["Parquet"], files["Parquet"]),
 		"it has 4 columns":               pipes(t, Options{}, nil, "id\n1\n", cleanCSV),
 		"the limit MaxBatchBytes, 8":     pipes(t, Options{MaxBatchBytes: 8}, nil, files["Arrow stream"]),
 		"--add-columns, or skip it with": pipes(t, Options{}, nil, `{"other":1}`),
 	} {
-		r.o.MaxUpsertBytes = 100
+		r.o.MaxUpsertBytes = 500
 		if _, err := r.Whole(t.Context(), s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}

@@ -75,9 +75,19 @@ func TestAnUpsertEndsAtItsLimit(t *testing.T) {
 	}
 }
 
+func TestTheLimitOfAnUpsertCountsItsRows(t *testing.T) {
+	const rows = 1000
+	r := pipes(t, Options{MaxUpsertBytes: UpsertBytes(rows, 8*rows) - 1}, nil, "id\n"+strings.Repeat("7\n", rows))
+	_, err := r.Whole(t.Context(), schemaOf(t, "id long"))
+	if !strings.Contains(fmt.Sprint(err), "the limit MaxUpsertBytes") {
+		t.Error(err)
+	}
+}
+
 func TestAnUpsertJustWithinItsLimitHasAllRows(t *testing.T) {
 	const rows = 1000
-	r := pipes(t, Options{MaxUpsertBytes: 8 * rows, blockRows: 100}, nil, "id\n"+strings.Repeat("7\n", rows))
+	o := Options{MaxUpsertBytes: UpsertBytes(rows, 8*rows), blockRows: 100}
+	r := pipes(t, o, nil, "id\n"+strings.Repeat("7\n", rows))
 	s, err := r.Columns(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -41,8 +41,8 @@ type Options struct {
 	MaxBatchBytes int64 // of a record batch in Arrow's formats; 0 means 1 GiB
 	MaxColumns    int   // columns and fields that the input may have beyond those of the schema; 0 means 4,096
 	Parquet       leaf.Limits
-	// MaxUpsertBytes limits the memory of all rows, for [Reader.Whole]; 0 means no limit. [Reader.Columns] also stops
-	// at it, so that it doesn't read a long input only for Whole to refuse it.
+	// MaxUpsertBytes limits the [UpsertBytes] of all rows, for [Reader.Whole]; 0 means no limit. [Reader.Columns] also
+	// stops at it, so that it doesn't read a long input only for Whole to refuse it.
 	MaxUpsertBytes int64
 
 	Allocator memory.Allocator // nil means memory.DefaultAllocator

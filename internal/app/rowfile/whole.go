@@ -14,16 +14,28 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 )
 
+// These bound the memory of an upsert. They are measured, with keys of each type and with the collector's garbage.
+const (
+	upsertCopies   = 3   // of the values: the batch, the set of its keys, and the rows in the order of their files
+	upsertRowBytes = 160 // the hash table, the sort, and the lists of the merge
+)
+
+// UpsertBytes returns the memory that an upsert takes for some rows, whose values have the given size.
+func UpsertBytes(rows, valueBytes int64) int64 { return upsertCopies*valueBytes + upsertRowBytes*rows }
+
+// keptShare is the part of MaxUpsertBytes that [Reader.Whole] fills before it knows that the rows fit.
+const keptShare = 16
+
 // Whole is like [Reader.Rows], but returns all rows as one batch, for an upsert. All sources must have the same
-// columns, in any order. It fails if the rows exceed MaxUpsertBytes. The caller releases the result.
+// columns, in any order. It fails if their [UpsertBytes] exceed MaxUpsertBytes. The caller releases the result.
 //
-// A refusal must not cost the memory that the limit is there to save. So rows beyond a quarter of the limit are only
-// counted at first, and are read again if they fit. Whole implies Keep.
+// A refusal must not cost the memory that the limit is there to save. So the rows of a large input are only counted at
+// first, and are read again if they fit. Whole implies Keep.
 func (r *Reader) Whole(ctx context.Context, s *arrow.Schema) (arrow.RecordBatch, error) {
 	r.Keep()
 	w := &whole{r: r}
 	defer w.drop()
-	kept, err := w.read(ctx, s, cmp.Or(r.o.MaxUpsertBytes, math.MaxInt64)/4)
+	kept, err := w.read(ctx, s, cmp.Or(r.o.MaxUpsertBytes, math.MaxInt64)/keptShare)
 	if err == nil && !kept {
 		_, err = w.read(ctx, s, math.MaxInt64)
 	}
@@ -49,28 +61,30 @@ type whole struct {
 	r      *Reader
 	fields []arrow.Field
 	parts  [][]arrow.Array // by column
-	bytes  int64
+	rows   int64
+	bytes  int64 // of the values
 }
 
 // read reads all rows, and reports whether it has kept them. It keeps none if they take more than keepBytes.
 func (w *whole) read(ctx context.Context, s *arrow.Schema, keepBytes int64) (kept bool, err error) {
-	w.bytes = 0
+	w.rows, w.bytes = 0, 0
 	err = each(w.r.Rows(ctx, s), func(batch arrow.RecordBatch) error {
 		if err := leaf.Guard(func() error { return w.add(batch) }); err != nil {
 			return fmt.Errorf("%s: %w", w.r.Place(w.r.Before()), err)
 		}
+		w.rows += batch.NumRows()
 		if w.bytes > keepBytes {
 			w.drop()
 		}
-		return w.r.o.checkUpsertBytes(w.bytes)
+		return w.r.o.checkUpsertBytes(w.rows, w.bytes)
 	})
 	return w.bytes <= keepBytes, err
 }
 
-func (o *Options) checkUpsertBytes(bytes int64) error {
-	if o.MaxUpsertBytes > 0 && bytes > o.MaxUpsertBytes {
-		return fmt.Errorf("the rows take more memory than the limit MaxUpsertBytes, %d: split the input, or raise "+
-			"it with --limit", o.MaxUpsertBytes)
+func (o *Options) checkUpsertBytes(rows, valueBytes int64) error {
+	if o.MaxUpsertBytes > 0 && UpsertBytes(rows, valueBytes) > o.MaxUpsertBytes {
+		return fmt.Errorf("the upsert needs more memory than the limit MaxUpsertBytes, %d: split the input, or "+
+			"raise it with --limit", o.MaxUpsertBytes)
 	}
 	return nil
 }

@@ -34,8 +34,8 @@ func (a *app) upsertCommand() *cobra.Command {
 		Short: "Replace the rows that have the same key, and add the others",
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
 others, in one commit. If another writer conflicts, it tries again. The rows of the input stay in
-memory, up to the limit MaxUpsertBytes. Allow four to five times their uncompressed size in memory,
-plus 400 bytes a row.
+memory. They need three times their uncompressed size, plus 160 bytes a row. The limit
+MaxUpsertBytes applies to that sum, and is 4 GiB by default.
 
 If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
 such values, add --partial. To erase them, add --partial=false. Lists and maps are replaced as a
@@ -90,8 +90,9 @@ fails if two values of a key can't be compared. To order them as text, add --sch
 	return cmd
 }
 
-// defaultUpsertBytes is the default of the limit MaxUpsertBytes.
-const defaultUpsertBytes = 1 << 30
+// defaultUpsertBytes is the default of the limit MaxUpsertBytes. It admits 1 GiB of wide rows, or 20 million narrow
+// ones.
+const defaultUpsertBytes = 4 << 30
 
 func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.chooseKey(l); err != nil {
@@ -100,6 +101,7 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.chooseColumns(ctx, l); err != nil {
 		return err
 	}
+	defer collectBesideRows()()
 	l.input.begin("read")
 	batch, err := l.input.Whole(ctx, l.columns)
 	if err != nil {
