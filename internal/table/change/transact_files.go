@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math/bits"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -38,6 +40,7 @@ func (s *Sandbox) newFilesFor(ctx context.Context, reads []conflict.Read) ([]Fil
 	files := make([]File, len(matches))
 	for i, m := range matches {
 		files[i].Add = s.added[m.Add.Path] // it may have got a deletion vector, for which the statistics still hold
+		s.searched[m.Add.Path] = true
 	}
 	return files, nil
 }
@@ -112,12 +115,12 @@ type tier struct {
 	magnitude int
 }
 
-// combineSmallFiles combines small new files among those that a change is about to search, and returns the files to
-// search then. No row changes. So the change data of earlier changes stays right: the files from which it is read stay
-// in the store until the transaction ends.
+// combineSmallFiles combines small new files that this change, or the reads before it, had to search. It gets the files
+// of the change, and returns those to search instead. No row changes. So the change data of earlier changes stays
+// right: the files from which it is read stay in the store until the transaction ends.
 func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File, error) {
 	combinedBytes := min(cmp.Or(x.o.Files.FileBytes, filecache.MaxHeld), filecache.MaxHeld)
-	full := x.sandbox.fullTiers(files, combinedBytes/combinedFiles)
+	full := x.sandbox.fullTiers(combinedBytes/combinedFiles)
 	if len(full) == 0 {
 		return files, nil
 	}
@@ -134,20 +137,22 @@ func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File
 	return x.begin(ctx)
 }
 
-// fullTiers returns the files of each tier that is worth combining. It leaves out files with copies of the version's
-// rows, which change data must tell from new rows.
-func (s *Sandbox) fullTiers(files []File, maxBytes int64) (full [][]File) {
+// fullTiers returns the tiers that are worth combining, among the files that were searched since its last call. It
+// leaves out files with copies of the version's rows, which change data must tell from new rows.
+func (s *Sandbox) fullTiers(maxBytes int64) (full [][]File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tiers := map[tier][]File{}
-	for _, f := range files {
-		if !s.hasNewRows[f.Path] || f.Size > maxBytes {
+	for _, path := range slices.Sorted(maps.Keys(s.searched)) {
+		f := File{Add: s.added[path]}
+		if f.Add == nil || !s.hasNewRows[path] || f.Size > maxBytes {
 			continue
 		}
 		rows, _ := colstats.Statistics(f.Stats).NumRecords() // the writer always counts them
 		t := tier{partition: live.PartitionKey(f.PartitionValues), magnitude: bits.Len64(uint64(rows)) / tierBits}
 		tiers[t] = append(tiers[t], f)
 	}
+	clear(s.searched)
 	for _, small := range tiers {
 		if len(small) >= combinedFiles {
 			full = append(full, small)

@@ -53,6 +53,25 @@ func TestLongTransactionsKeepTheirRows(t *testing.T) {
 	}
 }
 
+func TestLookupsOfATransactionMakeItsAppendsCombineFiles(t *testing.T) {
+	const calls = 100
+	table := create(t, &storetest.Mem{}, ways["vectors"])
+	result, err := table.TransactWith(t.Context(), inFiles, func(tx *deltaskip.Tx) error {
+		for i := range int64(calls) {
+			if found := scanned(t, tx, deltaskip.Where("id = ?", i)); len(found) > 0 {
+				return fmt.Errorf("row %d isn't written yet, and was found: %v", i, found)
+			}
+			if err := tx.Append(t.Context(), batchOf(row{i, 0, 0}, row{i + calls, 0, 0})); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil || result.RowsInserted != 2*calls || result.FilesAdded > calls/4 {
+		t.Errorf("%+v, %v", result, err)
+	}
+}
+
 func TestUpsertsOfATransactionSearchFewOfItsFiles(t *testing.T) {
 	const calls = 300
 	for _, c := range []struct {

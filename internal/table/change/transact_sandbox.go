@@ -39,6 +39,7 @@ type Sandbox struct {
 	others  []action.Action
 
 	newFiles *fileindex.Pending // the new files that are still needed; nil until there is one
+	searched map[string]bool    // the paths of those that reads have selected since the last change began
 
 	hasNewRows   map[string]bool // by path of each new file: false if it has copies of the version's rows
 	changedTwice bool            // some change deleted or replaced a row that an earlier one wrote
@@ -53,7 +54,7 @@ func newSandbox(x *execution) *Sandbox {
 	return &Sandbox{
 		txn: txn, x: x, readFiles: []conflict.ReadFile{},
 		written: map[string]*action.Add{}, isRead: map[any]bool{}, hasNewRows: map[string]bool{},
-		removed: map[string]*action.Remove{}, added: map[string]*action.Add{},
+		removed: map[string]*action.Remove{}, added: map[string]*action.Add{}, searched: map[string]bool{},
 	}
 }
 
