@@ -309,7 +309,7 @@ func (t *candidate) checkInvariants() error {
 		add    *action.Add
 		remove *action.Remove
 	}
-	files := map[string]fileActions{}
+	files := make(map[string]fileActions, len(t.actions))
 	var data, noData string // a path of each kind, for the message
 	for _, a := range t.actions {
 		var path string

@@ -89,23 +89,48 @@ func memoryOf(ctx context.Context) callMemory {
 // callProgram runs a function of the program, which may call the table while the change holds memory.
 func callProgram(ctx context.Context, f func()) { memoryOf(ctx).series.CallProgram(f) }
 
+// eachReserved is like eachFile, and reserves the memory for each file first. A worker takes one file after the other:
+// many files need no request, and a new goroutine would spend more time on growing its stack than on such a file.
 func eachReserved[T any](
 	ctx context.Context, atOnce int, files []T,
 	reserve func(context.Context, T) (*budget.Lease, error), f func(context.Context, T) error,
 ) error {
+	type task struct {
+		file  T
+		lease *budget.Lease
+	}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
+	do := func(t task) error {
+		defer t.lease.Release()
+		return guard.Call(func() error { return f(working, t.file) })
+	}
+	tasks := make(chan task)
+	work := func(first task) error {
+		for t, more := first, true; more; t, more = <-tasks {
+			if err := do(t); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	for _, file := range files {
 		lease, err := reserve(working, file)
 		if err != nil || working.Err() != nil { // reserving only fails with the context
 			lease.Release()
 			break
 		}
-		g.Go(func() error {
-			defer lease.Release()
-			return guard.Call(func() error { return f(working, file) })
-		})
+		next := task{file, lease}
+		if g.TryGo(func() error { return work(next) }) {
+			continue
+		}
+		select {
+		case tasks <- next:
+		case <-working.Done():
+			lease.Release()
+		}
 	}
+	close(tasks)
 	if err := g.Wait(); err != nil {
 		return err
 	}
