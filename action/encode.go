@@ -16,7 +16,8 @@ func Append(dst []byte, a Action) []byte {
 	if u, ok := a.(*Unknown); ok {
 		e.fields([]Field{{Name: u.Key, Value: u.Text}})
 	} else {
-		e.object(a.Name(), func() {
+		e.key(a.Name())
+		e.members(func() {
 			a.encode(&e)
 			e.fields(r.Fields)
 		})
@@ -31,26 +32,42 @@ type encoder struct {
 	first bool // the current object has no members yet
 }
 
+// name begins a member that the protocol defines, whose name needs no escapes. All methods with a name call it.
 func (e *encoder) name(name string) {
+	e.separate()
+	e.dst = append(append(append(e.dst, '"'), name...), '"', ':')
+}
+
+// key begins a member with any name.
+func (e *encoder) key(key string) {
+	e.separate()
+	e.dst = append(jsonscan.Quote(e.dst, key), ':')
+}
+
+func (e *encoder) separate() {
 	if !e.first {
 		e.dst = append(e.dst, ',')
 	}
 	e.first = false
-	e.dst = append(jsonscan.Quote(e.dst, name), ':')
 }
 
 func (e *encoder) object(name string, members func()) {
 	e.name(name)
+	e.members(members)
+}
+
+// members writes an object as the value of the current member.
+func (e *encoder) members(write func()) {
 	e.dst = append(e.dst, '{')
 	e.first = true
-	members()
+	write()
 	e.dst = append(e.dst, '}')
 	e.first = false
 }
 
 func (e *encoder) fields(fields []Field) {
 	for _, f := range fields {
-		e.name(f.Name)
+		e.key(f.Name)
 		e.dst = appendOneLine(e.dst, f.Value)
 	}
 }
@@ -100,12 +117,12 @@ func (e *encoder) stringMap(name string, m map[string]*string) {
 			return
 		}
 		for _, key := range slices.Sorted(maps.Keys(m)) {
+			e.key(key)
 			if v := m[key]; v != nil {
-				e.string(key, *v)
-				continue
+				e.dst = jsonscan.Quote(e.dst, *v)
+			} else {
+				e.dst = append(e.dst, "null"...)
 			}
-			e.name(key)
-			e.dst = append(e.dst, "null"...)
 		}
 	})
 }
@@ -119,7 +136,8 @@ func (e *encoder) optionalMap(name string, m map[string]*string) {
 func (e *encoder) settings(name string, m map[string]string) {
 	e.object(name, func() {
 		for _, key := range slices.Sorted(maps.Keys(m)) {
-			e.string(key, m[key])
+			e.key(key)
+			e.dst = jsonscan.Quote(e.dst, m[key])
 		}
 	})
 }

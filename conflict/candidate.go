@@ -135,6 +135,8 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		put(&t.read.files, known(txn.ReadFiles[i].Path), &txn.ReadFiles[i])
 		t.read.noteAbsolute(&txn.ReadFiles[i])
 	}
+	t.read.removes.reserve(countOf[*action.Remove](txn.Actions))
+	t.read.adds.reserve(countOf[*action.Add](txn.Actions))
 	for _, a := range txn.Actions {
 		if r, ok := a.(*action.Remove); ok {
 			t.read.removes.set(known(r.Path), r)

@@ -10,7 +10,14 @@ import (
 type fileMap[A any] struct {
 	onlyFile dataFile
 	only     *A              // nil if there is no entry, or if many is in use
-	many     map[dataFile]*A // nil until there have been two entries
+	many     map[dataFile]*A // nil while there is room for only one entry
+}
+
+// reserve makes room in an empty fileMap. A growing hash table would hash each path several times.
+func (m *fileMap[A]) reserve(entries int) {
+	if entries > 1 {
+		m.many = make(map[dataFile]*A, entries)
+	}
 }
 
 // get returns the action for a file, or nil.
