@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
@@ -20,8 +19,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/operation"
 	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -170,20 +171,22 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 
 // countUnnumbered returns the number of files without row ids. It fails if any such file can't get ids.
 func countUnnumbered(ctx context.Context, s *deltalog.Snapshot) (n int64, _ error) {
-	for a, err := range s.Adds(ctx) {
-		if err != nil {
-			return 0, err
+	count := func(b *fileindex.Batch) error {
+		for i, path := range b.Paths {
+			if b.BaseRowIDs.At(i) != nil {
+				continue
+			}
+			if b.Records[i] == storedadds.Unknown {
+				return fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first, or run "+
+					"`deltaskip stats TABLE --recompute`", ErrInvalidDefinition, path)
+			}
+			n++
 		}
-		if a.BaseRowID != nil {
-			continue
-		}
-		if _, known := colstats.Statistics(a.Stats).NumRecords(); !known {
-			return 0, fmt.Errorf("%w: the statistics of %s lack the number of rows: compact the table first, or run "+
-				"`deltaskip stats TABLE --recompute`", ErrInvalidDefinition, a.Path)
-		}
-		n++
+		return nil
 	}
-	return n, nil
+	const fields = storedadds.Path | storedadds.Records | storedadds.RowIDs
+	err := fileindex.EachBatch(ctx, s, nil, deltalog.BatchOptions{}, fields, count)
+	return n, err
 }
 
 // supportRowTracking commits only the table feature, on the version that txn has read.
