@@ -9,8 +9,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
 )
 
-// LiveRows returns the number of rows of a file that aren't deleted, as a change with the given marks counts them.
-func LiveRows(ctx context.Context, v *View, f File, marks Marks) (int64, error) {
+// liveRows returns the number of rows of a file that aren't deleted, as a change with the given marks counts them.
+func (v *View) liveRows(ctx context.Context, f File, marks Marks) (int64, error) {
 	n, err := v.fileRows(ctx, f, marks, deletedRows(f)+1)
 	if err != nil {
 		return 0, errtext.Errorf("%s: %w", f.Path, err)

@@ -2,43 +2,88 @@ package change
 
 import (
 	"context"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/marks"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // DryRun returns work that searches the newest version part by part, and commits nothing. Its memory doesn't grow with
-// the number of files. w must come from [OwnDeletion], with a Find that marks no rows.
-//
-// tried is called after Find has seen the files of a part. It returns the files that a real run would change.
-// The dry run fails if the table would refuse to remove them, or if their actions exceed the limit of a commit.
-// If first is set, tried must forget the earlier parts.
-func DryRun(w Work, tried func(ctx context.Context, v *View, part []File, first bool) ([]TriedFile, error)) Work {
-	w.tried = tried
+// the number of files. w must come from [OwnDeletion]. The dry run fails if the table would refuse to remove the files,
+// or if their actions exceed the limit of a commit.
+func DryRun(w Work, trial Trial) Work {
+	w.trial = trial
 	return w
 }
 
-// A TriedFile is a file that a real run would change.
-type TriedFile struct {
-	File
-	LiveRows int64 // before the change; only needed if IsMarked is set
-	IsMarked bool  // the file would stay, with a new deletion vector
+// A Trial is told what a real run would do.
+type Trial interface {
+	// Begin is called before the first files. If it is called again, the trial must forget the earlier files.
+	Begin(v *View)
+	// Visit gets some files that would lose rows, in any order. Their adds are only valid during the call.
+	Visit(ctx context.Context, v *View, files []TriedFile) error
 }
 
-// leastActions returns actions that are no longer than those of a real run.
-func (f TriedFile) leastActions() []action.Action {
-	if !f.IsMarked {
-		return []action.Action{f.Remove()}
+// A TriedFile is a file with the rows that would go.
+type TriedFile struct {
+	File
+	Marks    Marks
+	Rows     int64 // that would go
+	LiveRows int64 // before the change; 0 if no row would go
+}
+
+// TryFile counts the marked rows of a file.
+func TryFile(ctx context.Context, v *View, f File, marks Marks) (_ TriedFile, err error) {
+	tried := TriedFile{File: f, Marks: marks, Rows: marks.Rows.Cardinality()}
+	if !marks.All && tried.Rows == 0 {
+		return tried, nil
 	}
+	tried.LiveRows, err = v.liveRows(ctx, f, marks)
+	if marks.All {
+		tried.Rows = tried.LiveRows
+	}
+	return tried, err
+}
+
+// IsRemoved reports whether no row would be left.
+func (f TriedFile) IsRemoved() bool { return f.Rows == f.LiveRows }
+
+// IsRewritten reports whether the other rows would be written again.
+func (f TriedFile) IsRewritten(v *View) bool {
+	return !f.IsRemoved() && !v.Txn.Metadata.Enabled("delta.enableDeletionVectors")
+}
+
+// markingActions returns actions that are no longer than those that give the file a new deletion vector.
+func (f TriedFile) markingActions(now int64) (*action.Remove, *action.Add) {
 	const uuidBytes = 20 // in Base85
 	vector := &action.DeletionVector{
 		StorageType: "u", PathOrInlineDV: strings.Repeat("0", uuidBytes), Offset: new(int32),
 	}
-	remove, add := marks.Actions(f.Add, vector, f.LiveRows+deletedRows(f.File), time.Now().UnixMilli())
-	return []action.Action{remove, add}
+	return marks.Actions(f.Add, vector, f.LiveRows+deletedRows(f.File), now)
+}
+
+// A dryRun is one attempt of [DryRun].
+//
+//	columns of adds ──┬── the log decides that the file goes whole ──┬──► Trial, size of the commit, rules of the table
+//	                  └── whole adds ──► Find ───────────────────────┘
+type dryRun struct {
+	*execution
+	size *live.CommitSize
+
+	mu    sync.Mutex
+	found map[action.Key]TriedFile // by Find, in the current part
+
+	adds  []action.Add // scratch
+	files []TriedFile  // scratch
 }
 
 // try is the attempt of a dry run.
@@ -50,43 +95,105 @@ func (x *execution) try(ctx context.Context) error {
 	if err := x.planFor(txn); err != nil {
 		return err
 	}
+	where, err := x.view.compile(x.work.Reads[0])
+	if err != nil {
+		return err
+	}
 	x.result.Version = txn.ReadVersion
-	size := x.table.NewCommitSize()
-	return x.table.EachPartFor(ctx, txn, *x.need(), x.work.Reads, func(part []File, first bool) error {
-		if first {
-			size = x.table.NewCommitSize()
-		}
-		if err := x.bindReads(); err != nil {
-			return err
-		}
-		if err := x.search(ctx, part, x.newProgress(part)); err != nil {
-			return err
-		}
-		x.discardAll()
-		x.proofs.forget()
-		changed, err := x.work.tried(ctx, x.view, part, first)
-		if err != nil || len(changed) == 0 {
-			return err
-		}
-		for _, f := range changed {
-			size.AddFile(f.leastActions()...)
-		}
-		if err := size.Err(); err != nil {
-			return errtext.Errorf("deltaskip: %w", err)
-		}
-		return x.validateRemoves(ctx, changed)
+	d := &dryRun{execution: x, found: map[action.Key]TriedFile{}}
+	x.work.Find = d.sparing(x.work.Find)
+	return x.table.SiftFor(ctx, txn, x.work.Reads, fileindex.Sieve{
+		Fields: storedadds.ReaderFields | storedadds.Tags | storedadds.Rows,
+		Reset:  d.reset,
+		Settle: func(b *fileindex.Batch) ([]int, error) { return d.settle(ctx, where, b) },
+		Visit:  func(part []fileindex.Match) error { return d.searchPart(ctx, part) },
 	})
 }
 
-// validateRemoves checks a commit that removes some files of the view.
-func (x *execution) validateRemoves(ctx context.Context, files []TriedFile) error {
-	txn := *x.view.Txn
+func (d *dryRun) reset() {
+	d.size = d.table.NewCommitSize()
+	d.work.trial.Begin(d.view)
+}
+
+// settle reports the files that a real run would remove without opening them, and returns the others. As in
+// [View.confirmAll] and [View.fileRows], only partition values prove a match, and only a plausible count is used.
+func (d *dryRun) settle(ctx context.Context, where *compiledRead, b *fileindex.Batch) (unsettled []int, _ error) {
+	d.adds = slices.Grow(d.adds[:0], b.Len)[:b.Len]
+	d.files = d.files[:0]
+	for i := range b.Len {
+		rows := b.LiveRows(i)
+		if where.readsData || b.Verdict(i) != vectorized.All || rows <= 0 {
+			unsettled = append(unsettled, i)
+			continue
+		}
+		b.Fill(&d.adds[i], i)
+		file := File{Add: &d.adds[i], AllMatch: true}
+		d.files = append(d.files, TriedFile{File: file, Marks: Marks{All: true}, Rows: rows, LiveRows: rows})
+	}
+	return unsettled, d.report(ctx, d.files)
+}
+
+// sparing returns a Find that notes the rows that another one marks, and marks none.
+func (d *dryRun) sparing(find finder) finder {
+	return func(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
+		marks, err := find(ctx, v, f, nil)
+		if err != nil {
+			return Marks{}, err
+		}
+		tried, err := TryFile(ctx, v, f, marks)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.found[f.Key()] = tried
+		return Marks{}, err
+	}
+}
+
+// searchPart searches files as a real run does, and reports those that would lose rows.
+func (d *dryRun) searchPart(ctx context.Context, matches []fileindex.Match) error {
+	part := make([]File, len(matches))
+	for i, m := range matches {
+		part[i] = File{Add: m.Add, AllMatch: m.All}
+	}
+	defer clear(d.found)
+	if err := d.search(ctx, part, d.newProgress(part)); err != nil {
+		return err
+	}
+	d.discardAll()
+	d.proofs.forget()
+	var changed []TriedFile
+	for _, f := range part {
+		if tried := d.found[f.Key()]; tried.Rows > 0 {
+			changed = append(changed, tried)
+		}
+	}
+	return d.report(ctx, changed)
+}
+
+// report tells the trial of some files, and checks a commit that changes them.
+func (d *dryRun) report(ctx context.Context, files []TriedFile) error {
+	if len(files) == 0 {
+		return nil
+	}
+	if err := d.work.trial.Visit(ctx, d.view, files); err != nil {
+		return err
+	}
+	const dataChange = true
+	now := time.Now().UnixMilli()
+	txn := *d.view.Txn
 	txn.Actions = make([]action.Action, len(files))
 	paths := make([]string, len(files))
 	for i, f := range files {
-		txn.Actions[i] = f.Remove()
+		txn.Actions[i] = f.Removal(&now, dataChange)
 		paths[i] = f.Path
+		if f.IsRemoved() || f.IsRewritten(d.view) {
+			d.size.AddFile(txn.Actions[i])
+		} else {
+			d.size.AddFile(f.markingActions(now))
+		}
+	}
+	if err := d.size.Err(); err != nil {
+		return errtext.Errorf("deltaskip: %w", err)
 	}
 	transactionOps.ConfirmPaths(&txn, paths...)
-	return x.table.Validate(ctx, &txn)
+	return d.table.Validate(ctx, &txn)
 }

@@ -35,7 +35,7 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 		}
 		return w, nil
 	}
-	if w.tried != nil {
+	if w.trial != nil {
 		x.once = true // its caller sums up the parts
 		return x.run(ctx, x.try)
 	}

@@ -41,8 +41,8 @@ type Work struct {
 	marksRowsRead bool // see [conflict.Transaction].MarksRowsRead
 	takesMatches  bool // it removes every matching row, and no program sees its adds: see [execution.need]
 	fixedReads    bool // the reads compare columns with constants, so their meaning never changes
-	// tried makes the work a dry run, unless it is nil: see [DryRun].
-	tried func(ctx context.Context, v *View, part []File, first bool) ([]TriedFile, error)
+	// trial makes the work a dry run, unless it is nil: see [DryRun].
+	trial Trial
 	// update takes the place of Find, unless it is nil.
 	update *update
 	// loaded are new rows that were written before the work began. Their files belong to the operation.
@@ -59,6 +59,9 @@ type Work struct {
 	// placer can write new rows in the places of old ones (place.go); nil means that nothing can.
 	placer *merge
 }
+
+// A finder is [Work].Find.
+type finder = func(ctx context.Context, v *View, f File, replace func(*datafile.Rows) error) (Marks, error)
 
 // A settlement is what an operation knows of its rows beyond the files that it writes.
 type settlement struct {

@@ -183,27 +183,3 @@ func (t *Table) FilesFor(
 	}
 	return t.FilesAt(ctx, txn, reads...)
 }
-
-// EachPartFor visits the files that [Table.FilesFor] returns. It returns an error of visit as it is.
-func (t *Table) EachPartFor(
-	ctx context.Context, txn *conflict.Transaction, need Need, reads []conflict.Read, visit PartVisitor,
-) error {
-	s, ok := t.versions.(*State)
-	if !ok {
-		files, err := t.FilesAt(ctx, txn, reads...)
-		if err != nil {
-			return err
-		}
-		return visit(files, true)
-	}
-	s.rows.inUse.Store(true)
-	var failure error
-	err := s.eachPart(ctx, VersionOf(txn), reads, need, func(part []params.File, first bool) error {
-		failure = visit(part, first)
-		return failure
-	})
-	if failure != nil || err == nil {
-		return failure
-	}
-	return selectionFailure(err)
-}

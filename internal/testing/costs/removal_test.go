@@ -19,7 +19,6 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/change"
@@ -315,25 +314,24 @@ func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
 
 // tryDeletion makes a dry run that deletes all rows, and returns the number of files.
 func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files int, err error) {
-	work := change.OwnDeletion(conflict.Read{SQL: "true"})
-	work.Find = func(context.Context, *change.View, change.File, func(*datafile.Rows) error) (change.Marks, error) {
-		return change.Marks{}, nil
-	}
-	tried := func(_ context.Context, _ *change.View, part []change.File, first bool) ([]change.TriedFile, error) {
-		if first {
-			files = 0
-		}
-		files += len(part)
-		afterPart()
-		changed := make([]change.TriedFile, len(part))
-		for i, f := range part {
-			changed[i].File = f
-		}
-		return changed, nil
-	}
+	trial := &countingTrial{afterPart: afterPart}
+	work := change.DryRun(change.OwnDeletion(conflict.Read{SQL: "true"}), trial)
 	//lint:ignore SA1019 the command makes its dry runs like this
-	_, err = table.Change(t.Context(), change.DryRun(work, tried), deltaskip.ChangeOptions{})
-	return files, err
+	_, err = table.Change(t.Context(), work, deltaskip.ChangeOptions{})
+	return trial.files, err
+}
+
+type countingTrial struct {
+	files     int
+	afterPart func()
+}
+
+func (c *countingTrial) Begin(*change.View) { c.files = 0 }
+
+func (c *countingTrial) Visit(_ context.Context, _ *change.View, files []change.TriedFile) error {
+	c.files += len(files)
+	c.afterPart()
+	return nil
 }
 
 // A dry run holds only some parts of the files. An overwrite holds each file, but not its statistics.

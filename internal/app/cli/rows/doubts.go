@@ -28,14 +28,14 @@ type doubts struct {
 }
 
 // note checks the files of one part.
-func (d *doubts) note(ctx context.Context, v *change.View, files []plannedFile) error {
+func (d *doubts) note(ctx context.Context, v *change.View, files []change.TriedFile) error {
 	if d.ofKept != nil || !transactionOps.MayHaveStrays(v.Txn) {
 		return nil
 	}
 	var changed, kept []*action.Add
 	for _, f := range files {
 		changed = append(changed, f.Add)
-		if !f.removed {
+		if !f.IsRemoved() {
 			kept = append(kept, f.Add)
 		}
 	}
@@ -70,7 +70,7 @@ func (d *deleteJSON) refusalOfOverwrite() error {
 // refusalOfUpdate returns the refusal of a change that replaces the rows of a read. It removes the old rows, so it also
 // gets the other refusals of a delete.
 func (a *app) refusalOfUpdate(ctx context.Context, t *base.Writable, read conflict.Read) error {
-	ignore := func(context.Context, *change.View, plannedFile) error { return nil }
+	ignore := func(context.Context, *change.View, change.TriedFile) error { return nil }
 	planned, err := a.planDelete(ctx, t, change.OwnDeletion(read), ignore)
 	if err != nil {
 		return err
