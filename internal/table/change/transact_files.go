@@ -120,7 +120,7 @@ type tier struct {
 // right: the files from which it is read stay in the store until the transaction ends.
 func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File, error) {
 	combinedBytes := min(cmp.Or(x.o.Files.FileBytes, filecache.MaxHeld), filecache.MaxHeld)
-	full := x.sandbox.fullTiers(combinedBytes/combinedFiles)
+	full := x.sandbox.fullTiers(combinedBytes / combinedFiles)
 	if len(full) == 0 {
 		return files, nil
 	}
