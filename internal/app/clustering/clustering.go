@@ -2,11 +2,12 @@ package clustering
 
 import (
 	"context"
+	"math/bits"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/cell"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/clusterby"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -125,6 +126,7 @@ type measurer struct {
 	o        Options
 	report   *Report
 	indexed  map[*schema.Column]bool
+	rows     []int // a buffer of addBounds
 }
 
 func (m *measurer) run(ctx context.Context) error {
@@ -155,7 +157,7 @@ func (m *measurer) cost(c *schema.Column) int64 {
 	case schema.String, schema.Binary:
 		return m.report.Files * 2 * (16 + 32)
 	case schema.Decimal:
-		return m.report.Files * (2*16 + widthBytes)
+		return m.report.Files * (2*(16+decimalBytes) + widthBytes)
 	}
 	return m.report.Files * (2*8 + widthBytes)
 }
@@ -195,7 +197,8 @@ func (m *measurer) pass(ctx context.Context, layout *colstats.Layout) error {
 	m.o.Pass(m.report.Files)
 	err := m.each(ctx, layout, func(b *colstats.Batch) {
 		for i := range columns {
-			columns[i].add(b.Facts(i), base, b.Len(), ranges[i])
+			columns[i].count(b.Facts(i), base, b.Len())
+			m.addBounds(ranges[i], b.Facts(i))
 		}
 		base += int64(b.Len())
 	})
@@ -210,9 +213,8 @@ func (m *measurer) pass(ctx context.Context, layout *colstats.Layout) error {
 			continue
 		}
 		for ranges[i].endPass() {
-			again := Column{Column: c.Column} // the first pass has counted the files
 			m.o.Pass(m.report.Files)
-			err := m.each(ctx, layout, func(b *colstats.Batch) { again.add(b.Facts(i), 0, b.Len(), ranges[i]) })
+			err := m.each(ctx, layout, func(b *colstats.Batch) { m.addBounds(ranges[i], b.Facts(i)) })
 			if err != nil {
 				return err
 			}
@@ -223,25 +225,40 @@ func (m *measurer) pass(ctx context.Context, layout *colstats.Layout) error {
 	return nil
 }
 
-// add counts the facts about the files of one batch. base is the index of its first file in log order.
-func (c *Column) add(f *colstats.Facts, base int64, files int, r ranges) {
-	for i := range files {
-		if colstats.IsSet(f.NoNull, i) {
-			c.NoNull++
-		}
-		switch {
-		case colstats.IsSet(f.AllNull, i):
-			c.AllNull++
-		case colstats.IsSet(f.Bounded, i) && f.Lower != nil:
-			low := cell.At(f.Lower, c.Column.Type, i)
-			high := cell.At(f.Upper, c.Column.Type, i)
-			c.Bounded++
-			if !colstats.IsSet(f.MayNaN, i) && low.Compare(high) == 0 {
-				c.Points++
-			}
-			r.add(low, high)
-		case c.firstUnbounded < 0:
-			c.firstUnbounded = base + int64(i)
+// count counts the facts about the files of one batch. base is the index of its first file in log order.
+func (c *Column) count(f *colstats.Facts, base int64, files int) {
+	c.NoNull += int64(bitset.Count(f.NoNull))
+	c.AllNull += int64(bitset.Count(f.AllNull))
+	for w := range (files + 63) / 64 {
+		bounded := boundedWord(f, w)
+		c.Bounded += int64(bits.OnesCount64(bounded))
+		unbounded := bitset.Mask(w, files) &^ bounded &^ bitset.Word(f.AllNull, w)
+		if unbounded != 0 && c.firstUnbounded < 0 {
+			c.firstUnbounded = base + int64(w*64+bits.TrailingZeros64(unbounded))
 		}
 	}
 }
+
+// boundedWord returns a word of the bitmap of the files that have bounds, and may have values.
+func boundedWord(f *colstats.Facts, w int) uint64 {
+	if f.Lower == nil {
+		return 0
+	}
+	return bitset.Word(f.Bounded, w) &^ bitset.Word(f.AllNull, w)
+}
+
+// addBounds adds the bounds of a batch to the ranges of their column.
+func (m *measurer) addBounds(r ranges, f *colstats.Facts) {
+	m.rows = m.rows[:0]
+	for w := range f.Bounded {
+		for row := range bitset.EachIn(w, boundedWord(f, w)) {
+			m.rows = append(m.rows, row)
+		}
+	}
+	for rows := range slices.Chunk(m.rows, keysAtOnce) {
+		r.add(f, rows)
+	}
+}
+
+// keysAtOnce keeps the buffers of a column's keys small, because a pass may measure thousands of columns.
+const keysAtOnce = 256

@@ -4,7 +4,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -21,10 +24,16 @@ func TestAWindowHoldsItsShare(t *testing.T) {
 		held := 0
 		for more := true; more; more = r.endPass() {
 			random := rand.New(rand.NewPCG(1, 0))
+			lows := array.NewInt64Builder(memory.DefaultAllocator)
+			highs := array.NewInt64Builder(memory.DefaultAllocator)
+			var rows []int
 			for file := range int64(files) {
 				low := valueOf(file, random)
-				r.add(predicate.Value{I: low}, predicate.Value{I: low + file%1000})
+				lows.Append(low)
+				highs.Append(low + file%1000)
+				rows = append(rows, int(file))
 			}
+			r.add(&colstats.Facts{Column: &schema.Column{}, Lower: lows.NewArray(), Upper: highs.NewArray()}, rows)
 			held = max(held, len(r.lows.values)+len(r.highs.values)+len(r.widths.values))
 		}
 		const values = 3 * files
