@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/radix"
 )
 
-// A key stands for a bound. Keys have the order of their bounds, so one sort of numbers and one of texts serve all types.
+// A key stands for a bound, and has its order. So one sort of numbers and one of texts serve all types.
 type key interface{ int64 | string }
 
 // A keyKind has what differs between the two types of keys.
