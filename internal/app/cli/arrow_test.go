@@ -13,8 +13,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-
-	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
 )
 
 // arrowTable has files of two partitions: with statistics, with some and with none.
@@ -110,7 +108,7 @@ func TestArrowSaysWhatJSONSays(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	out, _, _ := deltaskip(t, append(args, "json")...)
-	var want diagnose.FilesJSON
+	var want filesJSON
 	if err := json.Unmarshal([]byte(out), &want); err != nil {
 		t.Fatal(err)
 	}

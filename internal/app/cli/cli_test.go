@@ -72,7 +72,7 @@ func TestCheckByFlags(t *testing.T) {
 
 func TestFiles(t *testing.T) {
 	out, _, code := deltaskip(t, "files", eventsTable, "--where", "id < 500", "--format", "json")
-	var got diagnose.FilesJSON
+	var got filesJSON
 	if err := json.Unmarshal([]byte(out), &got); err != nil || code != exitDone {
 		t.Fatal(code, err, out)
 	}
@@ -100,7 +100,7 @@ func TestFiles(t *testing.T) {
 		t.Errorf("unusable: %v %s", err, out)
 	}
 	out, _, _ = deltaskip(t, "files", eventsTable, "--where", "id < 1500", "--verdict", "--format", "json")
-	var verdicts diagnose.FilesJSON
+	var verdicts filesJSON
 	if err := json.Unmarshal([]byte(out), &verdicts); err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestQueriesAnswerErrorsInTheirLine(t *testing.T) {
 	}
 	var classes []string
 	for line := range strings.Lines(out) {
-		var got diagnose.AnswerJSON
+		var got answerJSON
 		if err := json.Unmarshal([]byte(line), &got); err != nil {
 			t.Fatal(err)
 		}
@@ -300,7 +300,7 @@ func TestGenMakesATableThatOpens(t *testing.T) {
 	if code != exitDone {
 		t.Fatal(stderr)
 	}
-	var got diagnose.FilesJSON
+	var got filesJSON
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatal(err)
 	}

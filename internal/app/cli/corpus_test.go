@@ -46,7 +46,7 @@ func TestSkippingCorpus(t *testing.T) {
 			}
 			dec := json.NewDecoder(strings.NewReader(out))
 			for _, c := range expected {
-				var got diagnose.AnswerJSON
+				var got answerJSON
 				if err := dec.Decode(&got); err != nil {
 					t.Fatalf("%s: %v", c.ID, err)
 				}

@@ -153,7 +153,7 @@ func TestDisjointAgreesWithFiles(t *testing.T) {
 		out, _, _ = deltaskip(t, "files", table, "--queries", file)
 		var kept [][]string
 		for line := range strings.Lines(out) {
-			var ans diagnose.AnswerJSON
+			var ans answerJSON
 			if err := json.Unmarshal([]byte(line), &ans); err != nil || ans.Error != nil {
 				rt.Fatal(err, line)
 			}

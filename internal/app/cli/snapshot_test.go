@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
 )
 
 func TestSnapshotIsComparedWithItsChecksum(t *testing.T) {
@@ -81,13 +80,13 @@ func TestTimestamp(t *testing.T) {
 	} {
 		out, stderr, code :=
 			deltaskip(t, "snapshot", table, "--timestamp", tt.time, "--zone", tt.zone, "--format", "json")
-		var got diagnose.SnapshotJSON
+		var got snapshotJSON
 		if err := json.Unmarshal([]byte(out), &got); err != nil || got.Version != tt.version {
 			t.Errorf("%s %s: version %d, want %d; exit %d, %s", tt.time, tt.zone, got.Version, tt.version, code, stderr)
 		}
 		out, _, _ = deltaskip(t, "files", table, "--where", "id = 5", "--timestamp", tt.time, "--zone", tt.zone,
 			"--format", "json")
-		var files diagnose.FilesJSON
+		var files filesJSON
 		if err := json.Unmarshal([]byte(out), &files); err != nil || files.Version != tt.version ||
 			files.Total != tt.version {
 			t.Errorf("files at %s: %s", tt.time, out)

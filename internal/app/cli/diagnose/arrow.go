@@ -108,11 +108,7 @@ func newArrowFiles(table *schema.Table, s *search) (*arrowFiles, error) {
 			fields = append(fields, arrow.Field{Name: name, Type: f.Type, Nullable: true})
 		}
 	}
-	unusable := []unusableJSON{}
-	for _, u := range s.program.Unusable() {
-		unusable = append(unusable, unusableJSON{u.Read, u.Conjunct, u.Reason})
-	}
-	text, err := json.Marshal(unusable)
+	text, err := json.Marshal(unusable(s.program))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
@@ -166,33 +167,11 @@ func (d *DisjointJSON) compare(ctx context.Context, t *table, reads []*predicate
 		c := &d.Predicates[u.Read]
 		c.Unusable = append(c.Unusable, unusableJSON{u.Read, u.Conjunct, u.Reason})
 	}
-	met := map[[2]int]*meeting{}
-	survivors := make([][]uint64, len(reads))
-	var scratch vectorized.Scratch
-	for b, err := range t.snapshot.Batches(ctx, program.Layout(),
-		deltalog.BatchOptions{Stats: colstats.Options{Zone: t.writers}, Paths: true}) {
-		if err != nil {
-			return err
-		}
-		if err := program.EvalEach(survivors, b, &scratch); err != nil {
-			return err
-		}
-		d.Total += int64(b.Len())
-		for i, in := range survivors {
-			if err := ctx.Err(); err != nil { // the pairs of one batch can take minutes
-				return err
-			}
-			d.Predicates[i].Files += int64(bitset.Count(in))
-			for j, also := range survivors[:i] {
-				if err := meet(met, [2]int{j, i}, also, in, b); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	d.Meetings = []meeting{}
-	for _, m := range met {
-		d.Meetings = append(d.Meetings, *m)
+	err = t.snapshot.WithFallback(ctx, func(s *deltalog.Snapshot) error { // the paths are read on demand
+		return d.findMeetings(ctx, s, program, colstats.Options{Zone: t.writers})
+	})
+	if err != nil {
+		return err
 	}
 	slices.SortFunc(d.Meetings, func(x, y meeting) int { return cmp.Or(cmp.Compare(x.A, y.A), cmp.Compare(x.B, y.B)) })
 	d.Disjoint = len(d.Meetings) == 0
@@ -205,6 +184,44 @@ func (d *DisjointJSON) compare(ctx context.Context, t *table, reads []*predicate
 		d.By = "partitions"
 	}
 	return err
+}
+
+// findMeetings counts the files of the table, of each predicate, and of each pair. It forgets earlier counts.
+func (d *DisjointJSON) findMeetings(
+	ctx context.Context, s *deltalog.Snapshot, program *vectorized.Program, stats colstats.Options,
+) error {
+	census := program.Census()
+	o := deltalog.BatchOptions{Stats: stats, Prune: program.Prune()}
+	o.Left = &checkpoint.Left{Layout: census.Layout(), Take: census.Count}
+	var evaluated int64
+	files := make([]int64, len(d.Predicates))
+	met := meetings{}
+	survivors := make([][]uint64, len(d.Predicates))
+	var scratch vectorized.Scratch
+	for b, err := range s.Batches(ctx, program.Layout(), o) {
+		if err != nil {
+			return err
+		}
+		if err := program.EvalEach(survivors, b, &scratch); err != nil {
+			return err
+		}
+		evaluated += int64(b.Len())
+		for i, in := range survivors {
+			files[i] += int64(bitset.Count(in))
+		}
+		if err := met.add(ctx, b, survivors); err != nil {
+			return err
+		}
+	}
+	d.Total = evaluated + census.Stats().Considered
+	for i, n := range files {
+		d.Predicates[i].Files = n
+	}
+	d.Meetings = []meeting{}
+	for _, m := range met {
+		d.Meetings = append(d.Meetings, *m)
+	}
+	return nil
 }
 
 // apartByPartition reports whether no two reads may match files of the same partition.
@@ -222,37 +239,71 @@ func apartByPartition(ctx context.Context, t *table, program *vectorized.Program
 		if err := program.EvalEach(survivors, b, &scratch); err != nil {
 			return false, err
 		}
-		for w := range survivors[0] {
-			seen := uint64(0)
-			for _, in := range survivors {
-				if seen&in[w] != 0 {
-					return false, nil
-				}
-				seen |= in[w]
-			}
+		if bitset.Any(contested(survivors)) {
+			return false, nil
 		}
 	}
 	return true, nil
 }
 
-// meet counts the files of a batch that are in both a and b.
-func meet(met map[[2]int]*meeting, pair [2]int, a, b []uint64, batch *colstats.Batch) error {
-	for w := range a {
-		both := a[w] & b[w]
-		if both == 0 {
+// contested returns the files that are in at least two of some bitmaps.
+func contested(survivors [][]uint64) []uint64 {
+	once := make([]uint64, len(survivors[0]))
+	twice := make([]uint64, len(once))
+	for _, in := range survivors {
+		for w, files := range in {
+			twice[w] |= once[w] & files
+			once[w] |= files
+		}
+	}
+	return twice
+}
+
+// meetings are by the numbers of their predicates.
+type meetings map[[2]int]*meeting
+
+// add counts the meetings in a batch. For each 64 files, it only pairs the predicates that share one of them with
+// another predicate. So disjoint predicates cost nothing, however many they are.
+func (met meetings) add(ctx context.Context, b *colstats.Batch, survivors [][]uint64) error {
+	var rivals []int
+	for w, shared := range contested(survivors) {
+		if shared == 0 {
 			continue
 		}
-		m := met[pair]
-		if m == nil {
-			path, err := batch.Path(w*64 + bits.TrailingZeros64(both))
-			if err != nil {
+		rivals = rivals[:0]
+		for i, in := range survivors {
+			if in[w]&shared == 0 {
+				continue
+			}
+			if err := ctx.Err(); err != nil { // the pairs of one batch can take minutes
 				return err
 			}
-			m = &meeting{A: pair[0], B: pair[1], First: path}
-			met[pair] = m
+			for _, j := range rivals {
+				if err := met.count([2]int{j, i}, b, w, survivors[j][w]&in[w]); err != nil {
+					return err
+				}
+			}
+			rivals = append(rivals, i)
 		}
-		m.Files += int64(bits.OnesCount64(both))
 	}
+	return nil
+}
+
+// count counts the files that a pair shares in word w of a batch.
+func (met meetings) count(pair [2]int, b *colstats.Batch, w int, files uint64) error {
+	if files == 0 {
+		return nil
+	}
+	m := met[pair]
+	if m == nil {
+		path, err := b.Path(w*64 + bits.TrailingZeros64(files))
+		if err != nil {
+			return err
+		}
+		m = &meeting{A: pair[0], B: pair[1], First: path}
+		met[pair] = m
+	}
+	m.Files += int64(bits.OnesCount64(files))
 	return nil
 }
 

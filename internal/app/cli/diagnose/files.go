@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -44,7 +43,10 @@ If you repeat --where, a file is listed if at least one of the predicates may ma
 size, numRecords, partition values, verdict, and the bounds that the predicates use.
 
 --queries answers each line with a JSON object. If a query fails, its answer has an "error", and
-"candidates" is null: any file may match. The other queries are answered, and the exit code is 1.`,
+"candidates" is null: any file may match. The other queries are answered, and the exit code is 1.
+The queries share one scan of the log.
+
+JSON lists the files sorted by path. A long list is sorted in TMPDIR.`,
 		Example: `  deltaskip files ./events --where "id < 50 AND site IN ('a', 'b')"
   deltaskip files ./events --where "id < 50" --where "ts >= TIMESTAMP '2026-01-01'" --format json
   deltaskip files ./events --where "id = 7" --first
@@ -105,7 +107,7 @@ func (a *app) files(ctx context.Context, table string, f filesFlags) error {
 	}
 	if f.verbose {
 		a.printPlan(search)
-		defer a.printSteps(search)
+		defer a.printSteps(&search.report)
 	}
 	// Text is printed while the files are read, and a bar would get between the lines.
 	if f.count || a.WantsJSON() || a.Format == "arrow" {
@@ -130,10 +132,10 @@ func (a *app) files(ctx context.Context, table string, f filesFlags) error {
 // A search is a program over the adds of one snapshot.
 type search struct {
 	table   *table
+	reads   []*predicate.Predicate
 	program *vectorized.Program
 	stats   colstats.Options
 	verdict bool
-	paths   bool       // the path of every file that may match is needed
 	steps   base.Steps // counts the files that are evaluated; the zero value shows nothing
 	report  checkpoint.Report
 }
@@ -143,20 +145,25 @@ func newSearch(t *table, reads []*predicate.Predicate, f filesFlags) (*search, e
 	if err != nil {
 		return nil, err
 	}
-	stats := colstats.Options{Zone: t.writers}
+	return &search{table: t, reads: reads, program: program, stats: f.statsOptions(t), verdict: f.verdict}, nil
+}
+
+// statsOptions returns how the flags want statistics to be read.
+func (f filesFlags) statsOptions(t *table) colstats.Options {
+	o := colstats.Options{Zone: t.writers}
 	if f.nanOrdered {
-		stats.NaN = colstats.NaNOrdered
+		o.NaN = colstats.NaNOrdered
 	}
-	return &search{table: t, program: program, stats: stats, verdict: f.verdict, paths: !f.count && !f.first}, nil
+	return o
 }
 
 // printPlan shows the plan of a search. It goes to standard error, so that every format of the answer stays as it is.
 func (a *app) printPlan(s *search) { a.printDetails("plan:", s.program) }
 
 // printSteps shows the adds that each step of a search has left, if it has read a checkpoint.
-func (a *app) printSteps(s *search) {
-	if s.report.RowGroups.Load() > 0 {
-		a.printDetails("steps:", &s.report)
+func (a *app) printSteps(report *checkpoint.Report) {
+	if report.RowGroups.Load() > 0 {
+		a.printDetails("steps:", report)
 	}
 }
 
@@ -168,44 +175,32 @@ func (a *app) printDetails(title string, details fmt.Stringer) {
 }
 
 // batches yields the files, except those that the footers of a checkpoint exclude. The census counts the excluded
-// files; it may be nil.
+// files.
 func (s *search) batches(
 	ctx context.Context, snapshot *deltalog.Snapshot, census *vectorized.Census,
 ) iter.Seq2[*colstats.Batch, error] {
-	o := deltalog.BatchOptions{Stats: s.stats, Prune: s.program.Prune(), Paths: s.paths, Report: &s.report}
-	if census != nil {
-		o.Left = &checkpoint.Left{Layout: census.Layout(), Take: census.Count}
-	}
+	o := deltalog.BatchOptions{Stats: s.stats, Prune: s.program.Prune(), Report: &s.report}
+	o.Left = &checkpoint.Left{Layout: census.Layout(), Take: census.Count}
 	return snapshot.Batches(ctx, s.program.Layout(), o)
 }
 
-// each calls fn for every file that may match, in log order.
-func (s *search) each(
-	ctx context.Context, fn func(b *colstats.Batch, row int, v vectorized.Verdict) error,
-) (vectorized.Stats, error) {
-	return s.scan(ctx, func(b *colstats.Batch, r vectorized.Result) error {
-		return eachBit(r.May, func(row int) error { return fn(b, row, r.Verdict(row)) })
-	})
-}
-
-// scan calls fn for batches in log order. Together they contain every file that may match. The counts also include the
-// files that are in no batch.
-func (s *search) scan(
-	ctx context.Context, fn func(*colstats.Batch, vectorized.Result) error,
-) (vectorized.Stats, error) {
+// count evaluates every file and only returns the counts.
+func (s *search) count(ctx context.Context) (vectorized.Stats, error) {
 	census := s.program.Census()
 	stats, err := s.program.Scan(ctx, s.batches(ctx, s.table.snapshot, census),
-		func(b *colstats.Batch, _ int64, r vectorized.Result) error {
+		func(b *colstats.Batch, _ int64, _ vectorized.Result) error {
 			s.steps.Add(b.Len())
-			return fn(b, r)
+			return nil
 		})
 	stats.Add(census.Stats())
 	return stats, err
 }
 
-// count evaluates every file and only returns the counts.
-func (s *search) count(ctx context.Context) (vectorized.Stats, error) {
-	return s.scan(ctx, func(*colstats.Batch, vectorized.Result) error { return nil })
+// alone returns a scan for this search only.
+func (s *search) alone() *sharedScan {
+	return &sharedScan{
+		searches: []*search{s}, options: deltalog.BatchOptions{Stats: s.stats, Report: &s.report}, steps: &s.steps,
+	}
 }
 
 // kept returns the number of files that may match.
@@ -219,18 +214,6 @@ func eachBit(words []uint64, fn func(i int) error) error {
 		}
 	}
 	return nil
-}
-
-// candidates returns the paths of the files that may match, sorted, as the log spells them.
-func (s *search) candidates(ctx context.Context) ([]string, vectorized.Stats, error) {
-	paths := []string{}
-	stats, err := s.each(ctx, func(b *colstats.Batch, row int, _ vectorized.Verdict) error {
-		path, err := b.Path(row)
-		paths = append(paths, path)
-		return err
-	})
-	slices.Sort(paths)
-	return paths, stats, err
 }
 
 // firstHit returns the first file that may match, or nil, and the counts up to it.
@@ -289,7 +272,7 @@ func (a *app) printCount(ctx context.Context, s *search) error {
 	return err
 }
 
-// skippedJSON, unusableJSON and filesJSON are the documented form of the answer.
+// skippedJSON and unusableJSON are parts of the documented answer.
 type skippedJSON struct {
 	Partition int64 `json:"partition"`
 	Stats     int64 `json:"stats"`
@@ -301,96 +284,60 @@ type unusableJSON struct {
 	Reason   string `json:"reason"`
 }
 
-type FilesJSON struct {
-	Version    int64             `json:"version"`
-	Total      int64             `json:"total"`
-	Candidates []string          `json:"candidates"`
-	Skipped    skippedJSON       `json:"skipped"`
-	Unusable   []unusableJSON    `json:"unusable"`
-	Verdicts   map[string]string `json:"verdicts,omitempty"` // of every file, with --verdict
-	// AssumedZone is the time zone of local times in predicates, if they depend on it and --zone is not set.
-	AssumedZone string `json:"assumedZone,omitempty"`
-	// Assumptions say how predicates with several meanings were read.
-	Assumptions []string `json:"assumptions,omitempty"`
+// unusable returns the parts of a program's reads that can't skip files.
+func unusable(p *vectorized.Program) []unusableJSON {
+	list := []unusableJSON{}
+	for _, u := range p.Unusable() {
+		list = append(list, unusableJSON{u.Read, u.Conjunct, u.Reason})
+	}
+	return list
 }
 
 func (a *app) printFilesJSON(ctx context.Context, s *search) error {
-	out := FilesJSON{
-		Version: s.table.snapshot.Version, AssumedZone: s.table.assumed, Candidates: []string{},
-		Unusable: []unusableJSON{}, Assumptions: s.table.assumptions,
-	}
-	var stats vectorized.Stats
-	var err error
-	if s.verdict {
-		stats, err = s.verdicts(ctx, &out)
-	} else {
-		out.Candidates, stats, err = s.candidates(ctx)
-	}
-	if err != nil {
+	paths := &sortedPaths{verdicts: s.verdict}
+	defer paths.close()
+	scan := s.alone()
+	if err := paths.collect(ctx, s.table.snapshot, scan); err != nil {
 		return err
 	}
-	out.Total = stats.Considered
-	out.Skipped = skippedJSON{stats.SkippedByPartition, stats.SkippedByStats}
-	for _, u := range s.program.Unusable() {
-		out.Unusable = append(out.Unusable, unusableJSON{u.Read, u.Conjunct, u.Reason})
+	found := scan.outcomes[0]
+	if found.err != nil {
+		return found.err
 	}
-	return base.PrintJSON(a.Stdout, out)
-}
-
-// verdicts fills in the candidates and the verdict of every file by path. It has to read every file entry, because it
-// needs the paths.
-func (s *search) verdicts(ctx context.Context, out *FilesJSON) (vectorized.Stats, error) {
-	out.Verdicts = map[string]string{}
-	all := s.table.snapshot.Batches(ctx, s.program.Layout(), deltalog.BatchOptions{Stats: s.stats, Paths: true})
-	stats, err := s.program.Scan(ctx, all, func(b *colstats.Batch, _ int64, r vectorized.Result) error {
-		s.steps.Add(b.Len())
-		for row := range b.Len() {
-			path, err := b.Path(row)
-			if err != nil {
-				return err
+	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
+		return base.PrintObject(w, func(j *base.JSONWriter) {
+			j.Member("version", s.table.snapshot.Version)
+			j.Member("total", found.counts.Considered)
+			paths.writeCandidates(ctx, j, 0)
+			j.Member("skipped", skippedJSON{found.counts.SkippedByPartition, found.counts.SkippedByStats})
+			j.Member("unusable", unusable(s.program))
+			paths.writeVerdicts(ctx, j, 0, found.counts.Considered)
+			if s.table.assumed != "" {
+				j.Member("assumedZone", s.table.assumed)
 			}
-			v := r.Verdict(row)
-			out.Verdicts[path] = v.String()
-			if v != vectorized.None {
-				out.Candidates = append(out.Candidates, path)
+			if len(s.table.assumptions) > 0 {
+				j.Member("assumptions", s.table.assumptions)
 			}
-		}
-		return nil
+		})
 	})
-	slices.Sort(out.Candidates)
-	return stats, err
 }
 
 func (a *app) printFilesText(ctx context.Context, s *search) error {
 	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
-		kept := 0
-		stats, err := s.each(ctx, func(b *colstats.Batch, row int, v vectorized.Verdict) error {
-			path, err := b.Path(row)
-			if err != nil {
-				return err
-			}
-			kept++
-			w.WriteString(base.OnOneLine(path))
-			if s.verdict {
-				fmt.Fprintf(w, "  %s", v)
-			}
-			reason, ok, err := s.program.Why(b, row)
-			if err != nil {
-				return err
-			}
-			if ok {
-				for i, r := range reason.Ranges {
-					w.WriteString([]string{"  ", ", "}[min(i, 1)])
-					w.WriteString(base.OnOneLine(r.String()))
-				}
-			}
-			return w.WriteByte('\n')
-		})
-		if err != nil {
+		scan := s.alone()
+		scan.options.Paths = true
+		scan.visit = func(_ int, b *colstats.Batch, r vectorized.Result) error {
+			return eachBit(r.May, func(row int) error { return s.printFile(w, b, row, r.Verdict(row)) })
+		}
+		if err := scan.run(ctx, s.table.snapshot); err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "kept %d of %d files (skipped %d by partition, %d by statistics)\n", kept, stats.Considered,
-			stats.SkippedByPartition, stats.SkippedByStats)
+		if err := scan.outcomes[0].err; err != nil {
+			return err
+		}
+		stats := scan.outcomes[0].counts
+		fmt.Fprintf(w, "kept %d of %d files (skipped %d by partition, %d by statistics)\n", kept(stats),
+			stats.Considered, stats.SkippedByPartition, stats.SkippedByStats)
 		for _, u := range s.program.Unusable() {
 			fmt.Fprintln(w, base.OnOneLine(fmt.Sprintf("not usable: %s: %s", u.Conjunct, u.Reason)))
 		}
@@ -398,4 +345,28 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 		base.NoteAssumptions(w, s.table.assumptions)
 		return nil
 	})
+}
+
+// printFile prints the line of a file that may match.
+func (s *search) printFile(w *bufio.Writer, b *colstats.Batch, row int, v vectorized.Verdict) error {
+	path, err := b.Path(row)
+	if err != nil {
+		return err
+	}
+	w.WriteString(base.OnOneLine(path))
+	if s.verdict {
+		w.WriteString("  ")
+		w.WriteString(v.String())
+	}
+	if len(s.program.Layout().Demands) > 0 { // otherwise the reason has no ranges
+		reason, _, err := s.program.Why(b, row)
+		if err != nil {
+			return err
+		}
+		for i, r := range reason.Ranges {
+			w.WriteString([]string{"  ", ", "}[min(i, 1)])
+			w.WriteString(base.OnOneLine(r.String()))
+		}
+	}
+	return w.WriteByte('\n')
 }

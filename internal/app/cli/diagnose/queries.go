@@ -13,31 +13,15 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/txnfile"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // A Query is a line of a --queries file.
 type Query struct {
 	ID        any    `json:"id"`
 	Predicate string `json:"predicate"`
-}
-
-// AnswerJSON is the line of the output for a [Query].
-type AnswerJSON struct {
-	ID         any               `json:"id"`
-	Candidates []string          `json:"candidates"` // null when there is an error, and with --count
-	Error      *errorClass       `json:"error"`
-	Count      *int64            `json:"count,omitempty"`    // with --count
-	Verdicts   map[string]string `json:"verdicts,omitempty"` // of every file, with --verdict
-}
-
-type errorClass struct {
-	Class   string `json:"class"`
-	Message string `json:"message"`
 }
 
 // An invalidQuery is the error for a query that is at fault itself, so that the next one may succeed.
@@ -155,84 +139,10 @@ func parseQuery(line []byte) (q Query, err error) {
 	return q, nil
 }
 
-// answerQueries answers all queries. It then fails if one of them has, because a script may see only the exit code.
-func (a *app) answerQueries(ctx context.Context, t *table, f filesFlags) error {
-	var failed int
-	var first error
-	err := base.Buffered(a.Stdout, func(w *bufio.Writer) error {
-		bar := a.Progress(-1, "queries")
-		for q, err := range readQueries(ctx, f.queries) {
-			var ans AnswerJSON
-			if err == nil {
-				ans, err = a.answerOne(ctx, t, q.Predicate, f)
-			}
-			if err != nil {
-				class := classOf(err)
-				if class == "" {
-					return q.explain(err)
-				}
-				ans = AnswerJSON{Error: &errorClass{Class: class, Message: err.Error()}}
-				failed++
-				first = cmp.Or(first, q.explain(err))
-			}
-			ans.ID = q.ID
-			if err := base.PrintJSON(w, ans); err != nil {
-				return err
-			}
-			_ = bar.Add(1)
-		}
-		return bar.Finish()
-	})
-	if err != nil || failed == 0 {
-		return err
-	}
-	return base.PartialError{Text: fmt.Sprintf("%s failed, so any file may match; the first error is: %s",
-		base.Count(failed, "query", "queries"), base.OneLine(first))}
-}
-
 // explain adds the id of the query to its error.
 func (q Query) explain(err error) error {
 	if q.ID == nil {
 		return err
 	}
 	return fmt.Errorf("query %v: %w", q.ID, err)
-}
-
-// answerOne answers a query as the flags ask.
-func (a *app) answerOne(ctx context.Context, t *table, sql string, f filesFlags) (AnswerJSON, error) {
-	t.widened = false // by an earlier query
-	t.assumptions = nil
-	read, err := t.bind(sql)
-	if err != nil {
-		return AnswerJSON{}, invalidQuery{err}
-	}
-	s, err := newSearch(t, []*predicate.Predicate{read}, f)
-	if err != nil {
-		return AnswerJSON{}, err
-	}
-	if f.verbose {
-		a.printPlan(s)
-		defer a.printSteps(s)
-	}
-	switch {
-	case f.count:
-		stats, err := s.count(ctx)
-		return AnswerJSON{Count: new(kept(stats))}, err
-	case f.first:
-		var hit *vectorized.Hit
-		err := s.table.snapshot.WithFallback(ctx, func(snapshot *deltalog.Snapshot) (err error) {
-			hit, _, err = s.program.First(ctx, s.batches(ctx, snapshot, nil))
-			return err
-		})
-		if hit == nil {
-			return AnswerJSON{Candidates: []string{}}, err
-		}
-		return AnswerJSON{Candidates: []string{hit.Path}}, err
-	case f.verdict:
-		out := FilesJSON{Candidates: []string{}}
-		_, err := s.verdicts(ctx, &out)
-		return AnswerJSON{Candidates: out.Candidates, Verdicts: out.Verdicts}, err
-	}
-	paths, _, err := s.candidates(ctx)
-	return AnswerJSON{Candidates: paths}, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/app/spill"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -27,7 +28,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 		Short:   "Show the table at a version: protocol, metadata, files",
 		Long: `snapshot reads the log up to a version, and shows the protocol, the metadata and the number of
 files. With --format json it lists every file with its partition values, statistics and deletion
-vector, sorted by path.
+vector, sorted by path. A long list is sorted in TMPDIR.
 
 If the version has a checksum file (.crc), the snapshot is compared with it. A difference is a
 warning, or an error with --validate.`,
@@ -77,28 +78,51 @@ type FileJSON struct {
 	DeletionVector  *action.DeletionVector `json:"deletionVector"`
 }
 
-type SnapshotJSON struct {
-	Version  int64           `json:"version"`
-	Protocol json.RawMessage `json:"protocol"`
-	Metadata json.RawMessage `json:"metadata"`
-	NumFiles int             `json:"numFiles"`
-	Files    []FileJSON      `json:"files"`
+// printSnapshotJSON sorts the files before it prints anything, because their number comes first.
+func (a *app) printSnapshotJSON(ctx context.Context, s *deltalog.Snapshot) error {
+	var sorter spill.Sorter
+	defer sorter.Close()
+	files, err := a.sortFiles(ctx, s, &sorter)
+	if err != nil {
+		return err
+	}
+	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
+		return base.PrintObject(w, func(j *base.JSONWriter) {
+			j.Member("version", s.Version)
+			j.Member("protocol", body(s.Protocol))
+			j.Member("metadata", body(s.Metadata))
+			j.Member("numFiles", files)
+			j.Key([]byte("files"))
+			j.Array(func() {
+				eachRecord(ctx, j, sorter.Sort(), func(_, file []byte) bool {
+					j.Raw(file)
+					return true
+				})
+			})
+		})
+	})
 }
 
-func (a *app) printSnapshotJSON(ctx context.Context, s *deltalog.Snapshot) error {
-	out := SnapshotJSON{Version: s.Version, Protocol: body(s.Protocol), Metadata: body(s.Metadata), Files: []FileJSON{}}
+// sortFiles adds the JSON of each file to a sorter, by its path. It returns the number of files.
+func (a *app) sortFiles(ctx context.Context, s *deltalog.Snapshot, sorter *spill.Sorter) (files int64, _ error) {
 	bar := a.Progress(filesOf(ctx, s), "files")
+	defer func() { _ = bar.Finish() }()
+	var encoder base.JSONEncoder
 	for add, err := range s.Adds(ctx) {
 		if err != nil {
-			return err
+			return 0, err
 		}
-		out.Files = append(out.Files, newFileJSON(add))
+		file, err := encoder.Encode(newFileJSON(add))
+		if err != nil {
+			return 0, err
+		}
+		if err := sorter.Add([]byte(add.Path), file); err != nil {
+			return 0, err
+		}
+		files++
 		_ = bar.Add(1)
 	}
-	_ = bar.Finish()
-	slices.SortFunc(out.Files, func(x, y FileJSON) int { return strings.Compare(x.Path, y.Path) })
-	out.NumFiles = len(out.Files)
-	return base.Buffered(a.Stdout, func(w *bufio.Writer) error { return base.PrintJSON(w, out) })
+	return files, nil
 }
 
 // filesOf returns the number of files of a snapshot if its checksum file has it, and -1 otherwise. It is the total of a

@@ -13,11 +13,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/clustering"
 	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // statsFlags are the flags of deltaskip stats.
@@ -172,19 +174,13 @@ func (a *app) stats(ctx context.Context, dir string, f statsFlags) error {
 		}
 		o.Columns = append(o.Columns, c)
 	}
-	out := StatsJSON{Columns: []columnJSON{}, Where: []keptJSON{}}
+	out := StatsJSON{Columns: []columnJSON{}}
 	list, err := f.wheres.bind(ctx, t)
 	if err != nil {
 		return err
 	}
-	steps.Begin("predicates", int64(len(list)))
-	for i, where := range list {
-		kept, err := keptBy(ctx, t, i, where)
-		if err != nil {
-			return err
-		}
-		out.Where = append(out.Where, kept)
-		steps.Add(1)
+	if out.Where, err = keptBy(ctx, t, list, steps); err != nil {
+		return err
 	}
 	report, err := clustering.Measure(ctx, t.snapshot, o)
 	if err != nil {
@@ -237,15 +233,31 @@ func (t *table) column(name string) (*schema.Column, error) {
 	return table.Lookup(c.Name...)
 }
 
-func keptBy(ctx context.Context, t *table, i int, read where) (keptJSON, error) {
-	s, err := newSearch(t, predicates([]where{read}), filesFlags{})
-	if err != nil {
-		return keptJSON{}, err
+// keptBy counts the files that each predicate keeps, in one scan.
+func keptBy(ctx context.Context, t *table, list []where, steps *base.Steps) ([]keptJSON, error) {
+	scan := &sharedScan{options: deltalog.BatchOptions{Stats: colstats.Options{Zone: t.writers}}, steps: steps}
+	for _, read := range list {
+		s, err := newSearch(t, predicates([]where{read}), filesFlags{})
+		if err != nil {
+			return nil, err
+		}
+		scan.searches = append(scan.searches, s)
 	}
-	stats, err := s.count(ctx)
-	if err != nil {
-		return keptJSON{}, err
+	steps.Pass(t.files())
+	if err := scan.run(ctx, t.snapshot); err != nil {
+		return nil, err
 	}
+	out := []keptJSON{}
+	for i, found := range scan.outcomes {
+		if found.err != nil {
+			return nil, found.err
+		}
+		out = append(out, newKeptJSON(i, list[i], scan.searches[i], found.counts))
+	}
+	return out, nil
+}
+
+func newKeptJSON(i int, read where, s *search, stats vectorized.Stats) keptJSON {
 	out := keptJSON{
 		Where: read.text, Kept: kept(stats), Skipped: skippedJSON{stats.SkippedByPartition, stats.SkippedByStats},
 		Unusable: []unusableJSON{}, Columns: []string{},
@@ -259,7 +271,7 @@ func keptBy(ctx context.Context, t *table, i int, read where) (keptJSON, error) 
 	for _, c := range read.Columns() {
 		out.Columns = append(out.Columns, c.String())
 	}
-	return out, nil
+	return out
 }
 
 func newColumnJSON(c clustering.Column) columnJSON {

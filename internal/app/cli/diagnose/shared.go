@@ -1,0 +1,197 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/vectorized"
+)
+
+// A sharedScan answers several searches in one pass over the files. The reader skips the files that no search may
+// match. Each search then evaluates its own program on the others, so it gets the answer or the error that it would get
+// alone.
+type sharedScan struct {
+	searches []*search
+	options  deltalog.BatchOptions // Stats, Report and Paths
+	workers  int                   // searches to evaluate in parallel; 0 means one per processor
+	steps    *base.Steps           // counts the files that are evaluated
+
+	everyFile bool // the reader skips nothing
+	first     bool // each search only finds its first hit
+
+	// visit gets the result of a search for a batch, in log order; it may be nil. Its calls never overlap.
+	visit    func(search int, b *colstats.Batch, r vectorized.Result) error
+	visiting sync.Mutex
+
+	outcomes  []outcome            // by search
+	scratches []vectorized.Scratch // by worker
+}
+
+// An outcome is what a shared scan has found out about one search.
+type outcome struct {
+	counts vectorized.Stats // zero if only the first hit is wanted
+	hit    *vectorized.Hit
+	err    error // its predicate fails on the values of a partition
+}
+
+func (o *outcome) isFinal() bool { return o.hit != nil || o.err != nil }
+
+// run scans a snapshot. It forgets the outcomes of an earlier call. An error of one search is no error of the scan.
+func (s *sharedScan) run(ctx context.Context, snapshot *deltalog.Snapshot) error {
+	s.outcomes = make([]outcome, len(s.searches))
+	if len(s.searches) == 0 {
+		return nil
+	}
+	s.scratches = make([]vectorized.Scratch, min(cmp.Or(s.workers, runtime.GOMAXPROCS(0)), len(s.searches)))
+	layout, o := s.plan(ctx)
+	for b, err := range snapshot.Batches(ctx, layout, o) {
+		if err != nil {
+			return err
+		}
+		s.steps.Add(b.Len())
+		err := s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error { return s.evaluate(ctx, i, b, scratch) })
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(s.outcomes, func(o outcome) bool { return !o.isFinal() }) {
+			break
+		}
+	}
+	return nil
+}
+
+// plan returns what the reader decodes and skips.
+func (s *sharedScan) plan(ctx context.Context) (*colstats.Layout, deltalog.BatchOptions) {
+	o := s.options
+	var all, partitions []*colstats.Layout
+	if union := s.union(); union != nil {
+		o.Prune = union.Prune()
+		all = append(all, union.Layout()) // Prune needs its columns first
+	}
+	for _, search := range s.searches {
+		all = append(all, search.program.Layout())
+		partitions = append(partitions, search.program.PartitionOnly().Layout())
+	}
+	if !s.first {
+		o.Left = &checkpoint.Left{Layout: merged(partitions), Take: func(b *colstats.Batch) error {
+			return s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error { return s.countLeft(i, b, scratch) })
+		}}
+	}
+	return merged(all), o
+}
+
+// union returns a program that keeps the files that any search may match, or nil if all files must be read.
+func (s *sharedScan) union() *vectorized.Program {
+	switch {
+	case s.everyFile:
+		return nil
+	case len(s.searches) == 1:
+		return s.searches[0].program
+	}
+	var reads []*predicate.Predicate
+	for _, search := range s.searches {
+		reads = append(reads, search.reads...)
+	}
+	union, err := vectorized.Compile(reads, vectorized.Options{})
+	if err != nil { // each search was compiled, so they can only exceed a limit together. Skipping nothing is right
+		return nil
+	}
+	return union
+}
+
+// merged returns a layout that has all that some layouts demand. It begins with the columns of the first.
+func merged(layouts []*colstats.Layout) *colstats.Layout {
+	all := &colstats.Layout{Table: layouts[0].Table}
+	for _, layout := range layouts {
+		for _, d := range layout.Demands {
+			i := slices.IndexFunc(all.Demands, func(other colstats.Demand) bool { return other.Column == d.Column })
+			if i < 0 {
+				all.Demands = append(all.Demands, d)
+				continue
+			}
+			all.Demands[i].Bounds = all.Demands[i].Bounds || d.Bounds
+			all.Demands[i].Nulls = all.Demands[i].Nulls || d.Nulls
+		}
+	}
+	return all
+}
+
+// eachSearch calls do for the searches that have no final outcome, in parallel.
+func (s *sharedScan) eachSearch(ctx context.Context, do func(search int, scratch *vectorized.Scratch) error) error {
+	workers, ctx := errgroup.WithContext(ctx)
+	for w := range s.scratches {
+		workers.Go(func() error {
+			for i := w; i < len(s.searches); i += len(s.scratches) {
+				if s.outcomes[i].isFinal() {
+					continue
+				}
+				err := cmp.Or(do(i, &s.scratches[w]), ctx.Err())
+				if predicate.ErrorClass(err) != "" {
+					s.outcomes[i].err = err
+				} else if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return workers.Wait()
+}
+
+// evaluate runs a search on a batch.
+func (s *sharedScan) evaluate(ctx context.Context, search int, b *colstats.Batch, scratch *vectorized.Scratch) error {
+	program := s.searches[search].program
+	own := b.Select(program.Layout())
+	defer own.Release()
+	if s.first {
+		var err error
+		s.outcomes[search].hit, _, err = program.FirstOf(ctx, []*colstats.Batch{own})
+		return err
+	}
+	r, err := program.Eval(own, scratch)
+	if err != nil {
+		return err
+	}
+	s.outcomes[search].count(b.Len(), bitset.Count(r.Partition), bitset.Count(r.May))
+	if s.visit == nil {
+		return nil
+	}
+	s.visiting.Lock()
+	defer s.visiting.Unlock()
+	return s.visit(search, own, r)
+}
+
+// countLeft counts files that the reader has skipped, as a [vectorized.Census] does. A census for each search would
+// take kilobytes.
+func (s *sharedScan) countLeft(search int, b *colstats.Batch, scratch *vectorized.Scratch) error {
+	program := s.searches[search].program.PartitionOnly()
+	if program.MatchesAll() {
+		s.outcomes[search].count(b.Len(), b.Len(), 0)
+		return nil
+	}
+	own := b.Select(program.Layout())
+	defer own.Release()
+	r, err := program.Eval(own, scratch)
+	s.outcomes[search].count(b.Len(), bitset.Count(r.May), 0)
+	return err
+}
+
+// count counts some files, of which some are in a partition that may match, and some of these are kept.
+func (o *outcome) count(files, inPartition, kept int) {
+	o.counts.Add(vectorized.Stats{
+		Considered:         int64(files),
+		SkippedByPartition: int64(files - inPartition),
+		SkippedByStats:     int64(inPartition - kept),
+	})
+}
