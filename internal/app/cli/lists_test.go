@@ -170,7 +170,7 @@ func TestQueriesInOneScanGetTheAnswersOfOneScanEach(t *testing.T) {
 func TestQueriesShareAScanUpToItsLimit(t *testing.T) {
 	table := writeTable(t, testCreate, lines(testAdd("a", 0, 0), testAdd("b", 1, 1)))
 	mustRun(t, "checkpoint", table)
-	for queries, wantScans := range map[int]int{2000: 1, 20_000: 2} {
+	for queries, wantScans := range map[int]int{2000: 1, 8200: 2} {
 		var input, want strings.Builder
 		for i := range queries {
 			fmt.Fprintf(&input, `{"id":%d,"predicate":"id = %d"}`+"\n", i, i%3)

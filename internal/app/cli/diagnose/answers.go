@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -14,7 +15,7 @@ import (
 
 // The queries of a scan stay in memory with their programs, so an input beyond these limits takes several scans.
 const (
-	maxScanQueries = 1 << 14
+	maxScanQueries = 1 << 13
 	maxScanBytes   = 4 << 20 // of their predicates
 )
 
@@ -117,6 +118,7 @@ func (x *answerer) answerWaiting(ctx context.Context) error {
 	x.waiting = nil
 	x.searches = nil
 	x.bytes = 0
+	x.table.now = time.Time{} // the next queries may come much later
 	return nil
 }
 
@@ -135,7 +137,7 @@ func (x *answerer) scan(ctx context.Context, paths *sortedPaths) (_ []outcome, e
 	}
 	scan.steps.Pass(x.table.files())
 	defer scan.steps.End()
-	if x.flags.count || x.flags.first {
+	if x.flags.count || x.flags.first { // the paths of first hits are read on demand
 		err = x.table.snapshot.WithFallback(ctx, func(s *deltalog.Snapshot) error { return scan.run(ctx, s) })
 	} else {
 		err = paths.collect(ctx, x.table.snapshot, scan)

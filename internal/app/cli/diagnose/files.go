@@ -325,8 +325,7 @@ func (a *app) printFilesJSON(ctx context.Context, s *search) error {
 func (a *app) printFilesText(ctx context.Context, s *search) error {
 	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
 		scan := s.alone()
-		scan.options.Paths = true
-		scan.visit = func(_ int, b *colstats.Batch, r vectorized.Result) error {
+		scan.visit = func(_ int, b pathsBatch, r vectorized.Result) error {
 			return eachBit(r.May, func(row int) error { return s.printFile(w, b, row, r.Verdict(row)) })
 		}
 		if err := scan.run(ctx, s.table.snapshot); err != nil {
@@ -348,18 +347,14 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 }
 
 // printFile prints the line of a file that may match.
-func (s *search) printFile(w *bufio.Writer, b *colstats.Batch, row int, v vectorized.Verdict) error {
-	path, err := b.Path(row)
-	if err != nil {
-		return err
-	}
-	w.WriteString(base.OnOneLine(path))
+func (s *search) printFile(w *bufio.Writer, b pathsBatch, row int, v vectorized.Verdict) error {
+	w.WriteString(base.OnOneLine(b.paths[row]))
 	if s.verdict {
 		w.WriteString("  ")
 		w.WriteString(v.String())
 	}
 	if len(s.program.Layout().Demands) > 0 { // otherwise the reason has no ranges
-		reason, _, err := s.program.Why(b, row)
+		reason, _, err := s.program.Why(b.facts, row)
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -14,6 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -23,7 +26,7 @@ import (
 // alone.
 type sharedScan struct {
 	searches []*search
-	options  deltalog.BatchOptions // Stats, Report and Paths
+	options  deltalog.BatchOptions // Stats and Report
 	workers  int                   // searches to evaluate in parallel; 0 means one per processor
 	steps    *base.Steps           // counts the files that are evaluated
 
@@ -31,7 +34,7 @@ type sharedScan struct {
 	first     bool // each search only finds its first hit
 
 	// visit gets the result of a search for a batch, in log order; it may be nil. Its calls never overlap.
-	visit    func(search int, b *colstats.Batch, r vectorized.Result) error
+	visit    func(search int, b pathsBatch, r vectorized.Result) error
 	visiting sync.Mutex
 
 	outcomes  []outcome            // by search
@@ -54,21 +57,52 @@ func (s *sharedScan) run(ctx context.Context, snapshot *deltalog.Snapshot) error
 		return nil
 	}
 	s.scratches = make([]vectorized.Scratch, min(cmp.Or(s.workers, runtime.GOMAXPROCS(0)), len(s.searches)))
-	layout, o := s.plan(ctx)
-	for b, err := range snapshot.Batches(ctx, layout, o) {
-		if err != nil {
-			return err
-		}
-		s.steps.Add(b.Len())
-		err := s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error { return s.evaluate(ctx, i, b, scratch) })
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(s.outcomes, func(o outcome) bool { return !o.isFinal() }) {
-			break
-		}
+	var fields storedadds.Fields
+	if s.visit != nil {
+		fields = storedadds.Path
 	}
-	return nil
+	layout, o := s.plan(ctx)
+	err := fileindex.EachPruned(ctx, snapshot, layout, o, fields, func(b *fileindex.Batch) error {
+		return s.answerBatch(ctx, b)
+	})
+	if err == errAllFinal {
+		return nil
+	}
+	return err
+}
+
+var errAllFinal = errors.New("all searches have their final outcomes")
+
+// A pathsBatch is a batch whose paths are found by the rows of its facts.
+type pathsBatch struct {
+	facts *colstats.Batch
+	paths []string // nil if the scan visits nothing
+	kept  []uint64 // the rows that the reader has kept, which have paths; nil for all
+}
+
+func byRows(b *fileindex.Batch) pathsBatch {
+	if b.Places == nil {
+		return pathsBatch{facts: b.Facts, paths: b.Paths}
+	}
+	rows := pathsBatch{facts: b.Facts, paths: make([]string, b.Facts.Len()), kept: bitset.New(b.Facts.Len())}
+	for i, row := range b.Places {
+		rows.paths[row] = b.Paths[i]
+		bitset.Set(rows.kept, row)
+	}
+	return rows
+}
+
+// answerBatch runs the searches on a batch.
+func (s *sharedScan) answerBatch(ctx context.Context, b *fileindex.Batch) error {
+	s.steps.Add(b.Facts.Len())
+	rows := byRows(b)
+	err := s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error {
+		return s.evaluate(ctx, i, rows, scratch)
+	})
+	if err == nil && !slices.ContainsFunc(s.outcomes, func(o outcome) bool { return !o.isFinal() }) {
+		return errAllFinal
+	}
+	return err
 }
 
 // plan returns what the reader decodes and skips.
@@ -85,7 +119,9 @@ func (s *sharedScan) plan(ctx context.Context) (*colstats.Layout, deltalog.Batch
 	}
 	if !s.first {
 		o.Left = &checkpoint.Left{Layout: merged(partitions), Take: func(b *colstats.Batch) error {
-			return s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error { return s.countLeft(i, b, scratch) })
+			return s.eachSearch(ctx, func(i int, scratch *vectorized.Scratch) error {
+				return s.countLeft(i, b, scratch)
+			})
 		}}
 	}
 	return merged(all), o
@@ -150,26 +186,29 @@ func (s *sharedScan) eachSearch(ctx context.Context, do func(search int, scratch
 }
 
 // evaluate runs a search on a batch.
-func (s *sharedScan) evaluate(ctx context.Context, search int, b *colstats.Batch, scratch *vectorized.Scratch) error {
+func (s *sharedScan) evaluate(ctx context.Context, search int, b pathsBatch, scratch *vectorized.Scratch) error {
 	program := s.searches[search].program
-	own := b.Select(program.Layout())
-	defer own.Release()
+	b.facts = b.facts.Select(program.Layout())
+	defer b.facts.Release()
 	if s.first {
 		var err error
-		s.outcomes[search].hit, _, err = program.FirstOf(ctx, []*colstats.Batch{own})
+		s.outcomes[search].hit, _, err = program.FirstOf(ctx, []*colstats.Batch{b.facts})
 		return err
 	}
-	r, err := program.Eval(own, scratch)
+	r, err := program.Eval(b.facts, scratch)
 	if err != nil {
 		return err
 	}
-	s.outcomes[search].count(b.Len(), bitset.Count(r.Partition), bitset.Count(r.May))
+	for w, kept := range b.kept { // the reader has proven that no search matches the other files
+		r.May[w] &= kept
+	}
+	s.outcomes[search].count(b.facts.Len(), bitset.Count(r.Partition), bitset.Count(r.May))
 	if s.visit == nil {
 		return nil
 	}
 	s.visiting.Lock()
 	defer s.visiting.Unlock()
-	return s.visit(search, own, r)
+	return s.visit(search, b, r)
 }
 
 // countLeft counts files that the reader has skipped, as a [vectorized.Census] does. A census for each search would

@@ -16,6 +16,8 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/spill"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -105,24 +107,30 @@ func (a *app) printSnapshotJSON(ctx context.Context, s *deltalog.Snapshot) error
 
 // sortFiles adds the JSON of each file to a sorter, by its path. It returns the number of files.
 func (a *app) sortFiles(ctx context.Context, s *deltalog.Snapshot, sorter *spill.Sorter) (files int64, _ error) {
-	bar := a.Progress(filesOf(ctx, s), "files")
-	defer func() { _ = bar.Finish() }()
+	steps := &base.Steps{App: a.App}
+	defer steps.End()
 	var encoder base.JSONEncoder
-	for add, err := range s.Adds(ctx) {
-		if err != nil {
-			return 0, err
+	addFiles := func(b *fileindex.Batch) error {
+		for _, add := range b.Adds {
+			file, err := encoder.Encode(newFileJSON(add))
+			if err != nil {
+				return err
+			}
+			if err := sorter.Add([]byte(add.Path), file); err != nil {
+				return err
+			}
 		}
-		file, err := encoder.Encode(newFileJSON(add))
-		if err != nil {
-			return 0, err
-		}
-		if err := sorter.Add([]byte(add.Path), file); err != nil {
-			return 0, err
-		}
-		files++
-		_ = bar.Add(1)
+		files += int64(b.Len)
+		steps.Add(b.Len)
+		return nil
 	}
-	return files, nil
+	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // some adds may be read on demand
+		sorter.Close()
+		files = 0
+		steps.Pass(filesOf(ctx, s))
+		return fileindex.EachBatch(ctx, s, nil, deltalog.BatchOptions{}, storedadds.Whole, addFiles)
+	})
+	return files, err
 }
 
 // filesOf returns the number of files of a snapshot if its checksum file has it, and -1 otherwise. It is the total of a

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/spill"
@@ -40,30 +39,20 @@ func appendList(key []byte, search, list int) []byte {
 // collect runs a scan, and sorts the files of its searches.
 func (s *sortedPaths) collect(ctx context.Context, snapshot *deltalog.Snapshot, scan *sharedScan) error {
 	scan.everyFile = s.verdicts
-	scan.options.Paths = true
 	scan.visit = s.addBatch
-	err := snapshot.WithFallback(ctx, func(snapshot *deltalog.Snapshot) error {
-		s.close()
-		return scan.run(ctx, snapshot)
-	})
-	if err == nil {
-		s.cursor = s.sorter.Sort()
+	if err := scan.run(ctx, snapshot); err != nil {
+		return err
 	}
-	return err
+	s.cursor = s.sorter.Sort()
+	return nil
 }
 
-func (s *sortedPaths) addBatch(search int, b *colstats.Batch, r vectorized.Result) error {
+func (s *sortedPaths) addBatch(search int, b pathsBatch, r vectorized.Result) error {
 	rows := r.May
 	if s.verdicts {
-		rows = bitset.Range(0, b.Len())
+		rows = bitset.Range(0, len(b.paths))
 	}
-	return eachBit(rows, func(row int) error {
-		path, err := b.Path(row)
-		if err != nil {
-			return err
-		}
-		return s.add(search, path, r.Verdict(row))
-	})
+	return eachBit(rows, func(row int) error { return s.add(search, b.paths[row], r.Verdict(row)) })
 }
 
 // add notes the verdict of a search on a file.
@@ -83,7 +72,6 @@ func (s *sortedPaths) add(search int, path string, v vectorized.Verdict) error {
 	return nil
 }
 
-// close forgets all files.
 func (s *sortedPaths) close() { s.sorter.Close() }
 
 // each calls write with the files of a list. It skips earlier lists, such as those of a search that has failed.

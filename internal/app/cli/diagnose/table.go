@@ -17,6 +17,7 @@ type table struct {
 	log      *deltalog.Log
 	snapshot *deltalog.Snapshot
 	zone     *time.Location // of the session
+	now      time.Time      // of the session; zero until a predicate is bound
 	writers  *time.Location // of partition values; nil if it is not known
 	assumed  string         // the session's zone, if a predicate depends on it and --zone is not set
 	widened  bool           // a predicate may match more rows than its text, so the verdict All would prove nothing

@@ -160,7 +160,14 @@ func bindRead(e predicate.Expr, table *schema.Table, env predicate.Env) (*predic
 	return predicate.Bind(predicate.BothOptimizations(e, table, env), table, env)
 }
 
-func (t *table) env() predicate.Env { return predicate.Env{Zone: t.zone, Now: time.Now()} }
+// env returns the session of the predicates. They share one clock, or a program would have to tell each of them from
+// all the others.
+func (t *table) env() predicate.Env {
+	if t.now.IsZero() {
+		t.now = time.Now()
+	}
+	return predicate.Env{Zone: t.zone, Now: t.now}
+}
 
 // bound notes whether a predicate depends on the session's time zone.
 func (t *table) bound(bound *predicate.Predicate, err error) (*predicate.Predicate, error) {
