@@ -29,8 +29,8 @@ func init() {
 	})
 	bridge.Register(bridge.Replays[Checkpoint, Scan, Seen]{
 		Forget:        (*Checkpoint).forget,
-		CountAdds:     (*Checkpoint).countAdds,
-		BriefAdds:     (*Checkpoint).briefAdds,
+		Totals:        (*Checkpoint).totals,
+		Columns:       (*Checkpoint).columns,
 		BriefRemoves:  (*Checkpoint).briefRemoves,
 		ParsedRemoves: (*Checkpoint).parsedRemoves,
 		HasVectors:    (*Checkpoint).mayHaveVectors,

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/hedge"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -92,7 +93,7 @@ type parquetFile struct {
 	forget     func()       // drops the file from a disk cache
 	wrongIndex *atomic.Bool // a page has differed from the page index. Copies of the file share it
 
-	sizes []atomic.Pointer[addSizes] // for each row group; nil until a pass has read all of its adds
+	totals []atomic.Pointer[storedadds.Totals] // for each row group; nil until a pass has read all of its adds
 }
 
 // Open opens a checkpoint by the names of its top-level files: one, or all parts of a multi-part checkpoint in order.
@@ -267,7 +268,7 @@ func (c *Checkpoint) newParquetFile(
 		return nil, p.noted(&Error{File: name, RowGroup: -1, Err: err})
 	}
 	p.Near = p.remote == nil
-	p.sizes = make([]atomic.Pointer[addSizes], p.RowGroups())
+	p.totals = make([]atomic.Pointer[storedadds.Totals], p.RowGroups())
 	c.bytes.Add(p.Memory() + hedge.KeptBytes(r))
 	return p, nil
 }
@@ -348,10 +349,8 @@ func (c *Checkpoint) mostAdds() (n int64) {
 	if c.text != nil {
 		n = int64(len(c.text.actions))
 	}
-	for _, p := range c.files {
-		for group := range p.RowGroups() {
-			n += rowGroup{c: c, file: p, group: group}.mostAdds()
-		}
+	for g := range c.rowGroups() {
+		n += g.mostAdds()
 	}
 	return n
 }
@@ -528,6 +527,6 @@ func (c *Checkpoint) groupRows(
 			}
 		}
 	}
-	g.keepSizes()
+	g.keepTotals()
 	return true, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -30,14 +31,31 @@ func (c *Checkpoint) MostAdds() (n int64) { return c.mostAdds() }
 //
 // Deprecated: Use deltalog.Snapshot.Size.
 func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err error) {
-	return c.countAdds(ctx)
+	t, err := c.totals(ctx)
+	return t.Files, t.Bytes, err
 }
 
 // BriefAdds is like Adds, but the actions have only path, size and deletionVector.
 //
 // Deprecated: Use [Checkpoint.Adds], or [Checkpoint.Batches] to read only some columns.
 func (c *Checkpoint) BriefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
-	return c.briefAdds(ctx, seen)
+	return func(yield func([]byte, error) bool) {
+		add := &action.Add{DataChange: true}
+		var line []byte
+		for files, err := range c.columns(ctx, seen, storedadds.Identity|storedadds.Size) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for i := range files.Len {
+				files.Fill(add, i)
+				line = action.Append(line[:0], add)
+				if !yield(line, nil) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // ParsedRemoves yields the tombstones that [Checkpoint.Removes] yields, as actions.

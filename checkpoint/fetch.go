@@ -63,7 +63,7 @@ type fetchTask struct {
 
 // ReadAll implements [storedadds.Selection].
 func (s *storedRows) ReadAll(ctx context.Context, all []storedadds.Selection) ([][]byte, error) {
-	results, err := s.c.fetchAll(ctx, all, addLeaves, asLine)
+	results, err := s.c.fetchAll(ctx, all, asLine)
 	if err != nil {
 		return nil, err
 	}
@@ -76,18 +76,7 @@ func (s *storedRows) ReadAll(ctx context.Context, all []storedadds.Selection) ([
 
 // DecodeAll implements [storedadds.Selection].
 func (s *storedRows) DecodeAll(ctx context.Context, all []storedadds.Selection) ([]*action.Add, error) {
-	return s.c.fetchActions(ctx, all, addLeaves)
-}
-
-// OutlineAll implements [storedadds.Selection].
-func (s *storedRows) OutlineAll(ctx context.Context, all []storedadds.Selection) ([]*action.Add, error) {
-	return s.c.fetchActions(ctx, all, outlineLeaves)
-}
-
-func (c *Checkpoint) fetchActions(
-	ctx context.Context, all []storedadds.Selection, leaves leafSet,
-) ([]*action.Add, error) {
-	results, err := c.fetchAll(ctx, all, leaves, asAction)
+	results, err := s.c.fetchAll(ctx, all, asAction)
 	if err != nil {
 		return nil, err
 	}
@@ -99,11 +88,9 @@ func (c *Checkpoint) fetchActions(
 }
 
 // fetchAll returns the adds of some selections, in order.
-func (c *Checkpoint) fetchAll(
-	ctx context.Context, all []storedadds.Selection, leaves leafSet, as addReader,
-) ([]fetchedAdd, error) {
+func (c *Checkpoint) fetchAll(ctx context.Context, all []storedadds.Selection, as addReader) ([]fetchedAdd, error) {
 	results, groups := byRowGroup(all)
-	mode := fetchMode{leaves: leaves}
+	mode := fetchMode{leaves: addLeaves}
 	for len(groups) > 0 {
 		err := c.fetchAdds(ctx, groups, mode, as)
 		switch {

@@ -19,16 +19,10 @@ import (
 type leafSet int
 
 const (
-	addLeaves     leafSet = iota // all that make up an add
-	textLeaves                   // stats
-	fieldLeaves                  // those of fetchMode.fields
-	outlineLeaves                // those of outlineFields, and stats_parsed.numRecords
+	addLeaves   leafSet = iota // all that make up an add
+	textLeaves                 // stats
+	fieldLeaves                // those of fetchMode.fields
 )
-
-// outlineFields are what maintenance needs to choose among files.
-var outlineFields = []string{
-	"path", "partitionValues", "size", "modificationTime", "deletionVector", "tags", "clusteringProvider",
-}
 
 // A fetchMode says how adds are fetched. The zero value is the cheapest way to whole adds, and nearly always enough.
 type fetchMode struct {
@@ -165,11 +159,8 @@ func (k planKey) chooseColumns() *fetchPlan {
 	}
 	path, text := add.Child("path"), add.Child("stats")
 	isUnwanted := func(n *leaf.Node) bool {
-		switch {
-		case k.leaves == addLeaves:
+		if k.leaves == addLeaves {
 			return parsedTwin(n)
-		case k.leaves == outlineLeaves:
-			return slices.Contains(add.Children, n) && !slices.Contains(outlineFields, n.Name)
 		}
 		return n != text
 	}
@@ -178,9 +169,6 @@ func (k planKey) chooseColumns() *fetchPlan {
 	plan := &fetchPlan{leaves: k.leaves, root: root}
 	if k.leaves == addLeaves {
 		k.chooseStatistics(plan, add)
-	}
-	if parsed := add.Child("stats_parsed"); k.leaves == outlineLeaves && parsed.Child("numRecords").FlatLeaf() {
-		root.Children = append(root.Children, onlyNumRecords(parsed))
 	}
 	return plan
 }

@@ -214,9 +214,11 @@ func (c listedCheckpoint) describe(ctx context.Context, store logstore.Store) (*
 	}
 	defer opened.Close() // only read: nothing is lost when closing fails
 	last := &LastCheckpoint{Version: c.name.Version, Parts: c.name.Parts, Size: opened.Rows(), SizeInBytes: opened.size}
-	if last.NumAdds, _, err = opened.countAdds(ctx); err != nil {
+	totals, err := opened.totals(ctx)
+	if err != nil {
 		return nil, err
 	}
+	last.NumAdds = totals.Files
 	if c.name.JSON {
 		last.SizeInBytes += c.entry.Size
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -27,8 +28,8 @@ type rowReader struct {
 
 	deleted *cursor // the time of a remove; nil if it isn't read
 
-	size    *cursor  // of an add; nil if it isn't read
-	counted addSizes // all adds so far, even if a later commit replaces them
+	size    *cursor           // of an add; nil if it isn't read
+	counted storedadds.Totals // all adds so far, even if a later commit replaces them
 
 	line, vector []byte // returned to callers, and reused for the next row
 

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -16,9 +17,23 @@ func valid(a arrow.Array, n int) []uint64 {
 	return bitset.FromBytes(a.NullBitmapBytes(), a.Data().Offset(), n)
 }
 
-// listBits returns the positions of the set bits. The result isn't nil.
+// listBits returns the positions of the set bits. The result isn't nil, and callers must not change it.
 func listBits(bitmap []uint64) []int {
-	return slices.AppendSeq(make([]int, 0, bitset.Count(bitmap)), bitset.Each(bitmap))
+	n := bitset.Count(bitmap)
+	if n > 0 && isPrefix(bitmap, n) {
+		return firstNumbers(n)
+	}
+	return slices.AppendSeq(make([]int, 0, n), bitset.Each(bitmap))
+}
+
+// isPrefix reports whether the n bits that a bitmap has set are its first ones.
+func isPrefix(bitmap []uint64, n int) bool {
+	for w := range (n + 63) / 64 {
+		if bitmap[w] != bitset.Mask(w, n) {
+			return false
+		}
+	}
+	return true
 }
 
 // takeBits returns a bitmap of the bits at some positions. It returns nil for nil.
@@ -33,11 +48,18 @@ func takeBits(bitmap []uint64, positions []int) []uint64 {
 	return taken
 }
 
-// firstNumbers returns the numbers below n.
+// numbers has the longest result of firstNumbers so far. A list of all adds of a batch takes as much memory as a column.
+var numbers atomic.Pointer[[]int]
+
+// firstNumbers returns the numbers below n. Callers must not change them.
 func firstNumbers(n int) []int {
-	numbers := make([]int, n)
-	for i := range numbers {
-		numbers[i] = i
+	if known := numbers.Load(); known != nil && len(*known) >= n {
+		return (*known)[:n:n]
 	}
-	return numbers
+	first := make([]int, n)
+	for i := range first {
+		first[i] = i
+	}
+	numbers.Store(&first)
+	return first
 }

@@ -9,15 +9,30 @@ import (
 
 // This file reads the fields that a caller has requested of the survivors, one column after another.
 
-// readFields materializes the requested fields. It drops the survivors that are dead, or that the caller doesn't choose.
+// readFields materializes the requested fields. It drops the survivors that are dead or that the caller doesn't choose.
 func (p *piece) readFields(left *survivors, r *seeker) (*storedadds.Columns, error) {
-	request := p.scan.request
+	read := p.readByColumns
 	if p.scan.decodesWhole() || !r.typed {
-		return p.readByRows(left, r)
+		read = p.readByRows
 	}
+	adds := len(left.adds)
+	var counted storedadds.Totals
+	c, err := read(left, r, &counted)
+	if err == nil { // a step that fails may be repeated
+		p.scan.tally.add(p.group.id(), counted, adds)
+	}
+	return c, err
+}
+
+// readByColumns is readFields for columns of the usual types. It adds the files whose sizes it reads to counted.
+func (p *piece) readByColumns(left *survivors, r *seeker, counted *storedadds.Totals) (*storedadds.Columns, error) {
+	request := p.scan.request
 	c := storedadds.NewColumns(len(left.rows), request.Fields&^storedadds.Late)
 	if err := r.readEarly(c, left.rows, request.Fields); err != nil {
 		return nil, err
+	}
+	if p.scan.tally != nil {
+		counted.Add(c)
 	}
 	if request.Choose != nil {
 		chosen := request.Choose(c)
@@ -32,9 +47,9 @@ func (p *piece) readFields(left *survivors, r *seeker) (*storedadds.Columns, err
 	return c, r.readLate(c, left.rows)
 }
 
-// readByRows is readFields for whole adds, and for columns of unusual types, whose meaning the parser of actions
+// readByRows is like readByColumns, for whole adds, and for unusual types, whose meaning the parser of actions
 // decides. Each whole add is allocated by itself, so that it doesn't keep the statistics of others alive.
-func (p *piece) readByRows(left *survivors, r *seeker) (*storedadds.Columns, error) {
+func (p *piece) readByRows(left *survivors, r *seeker, counted *storedadds.Totals) (*storedadds.Columns, error) {
 	fields := p.scan.request.Fields
 	c := storedadds.NewColumns(len(left.rows), fields)
 	live, err := p.eachLive(left.rows, r, nil, func(i int, _ []byte) error {
@@ -49,6 +64,7 @@ func (p *piece) readByRows(left *survivors, r *seeker) (*storedadds.Columns, err
 	}
 	c.Keep(live)
 	left.keep(live)
+	counted.Add(c)
 	return c, nil
 }
 
@@ -142,12 +158,16 @@ func (s *seeker) readRecords(records []int64, rows []int64) error {
 
 // readVectors reads the deletion vectors, or only their cardinalities.
 func (s *seeker) readVectors(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
+	cardinality := s.leaf("deletionVector", "cardinality")
+	if cardinality != nil && fields.Has(storedadds.Deleted) {
+		c.Deleted = make([]int64, c.Len)
+	}
 	if !fields.Has(storedadds.Vector) {
-		return s.leaf("deletionVector", "cardinality").readNumbers(c.Deleted, rows)
+		return cardinality.readNumbers(c.Deleted, rows)
 	}
 	err := readSparse(s, "deletionVector", &c.Vectors, rows, (*emitter).decodeVector)
-	for i, vector := range c.Vectors {
-		if vector != nil && c.Deleted != nil {
+	for i := range c.Deleted {
+		if vector := c.Vectors.At(i); vector != nil {
 			c.Deleted[i] = vector.Cardinality
 		}
 	}

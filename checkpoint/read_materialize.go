@@ -96,12 +96,16 @@ type survivors struct {
 	rows []int64
 }
 
-// keep drops all survivors but some.
+// keep drops all survivors but some. It doesn't change the old lists, which are shared.
 func (s *survivors) keep(indexes []int) {
-	if len(indexes) < len(s.adds) {
-		s.adds = storedadds.Take(s.adds, indexes)
-		s.rows = storedadds.Take(slices.Clone(s.rows), indexes) // the seeker still needs the old list
+	if len(indexes) == len(s.adds) {
+		return
 	}
+	kept := survivors{adds: make([]int, len(indexes)), rows: make([]int64, len(indexes))}
+	for i, at := range indexes {
+		kept.adds[i], kept.rows[i] = s.adds[at], s.rows[at]
+	}
+	*s = kept
 }
 
 // readPaths materializes only the paths.

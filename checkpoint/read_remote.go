@@ -127,7 +127,7 @@ func (c *Checkpoint) readFirst(ctx context.Context, p *piece, later []rowStep) e
 
 // planPages is the planner of a later step.
 func (s rowStep) planPages(ctx context.Context, f *fetcher, p *piece) (pageSet, error) {
-	rows, chunks, err := s.unread(ctx, p, everyAdd)
+	rows, chunks, err := s.unread(ctx, p)
 	if err != nil || len(rows) == 0 {
 		return pageSet{to: p.to}, err
 	}
@@ -147,7 +147,7 @@ func (p *piece) keepPages(ctx context.Context, later []rowStep) (err error) {
 	defer p.group.file.recovered(&err)
 	var wanted []ahead.Range
 	for _, step := range later {
-		rows, chunks, err := step.unread(ctx, p, everyAdd)
+		rows, chunks, err := step.unread(ctx, p)
 		if err != nil {
 			return err
 		}

@@ -51,6 +51,7 @@ type Scan struct {
 	call       *call
 	delivered  *delivered         // records what was yielded or given to Left; may be nil
 	request    storedadds.Request // for the adds that survive
+	tally      *tally             // may be nil
 	memory     memory.Allocator   // recycles the memory of batches
 	lateMisses []atomic.Uint32    // by demand: consecutive batches with too many adds left to read single rows
 }
@@ -174,6 +175,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		defer pool.Close()
 		s := s // retained batches of an earlier loop still use theirs
 		s.memory = pool
+		s.tally = s.newTally()
 		s.call = beginCall(ctx)
 		defer s.call.end()
 		caller := ctx
@@ -195,6 +197,9 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 				}
 				return
 			}
+		}
+		if caller.Err() == nil {
+			s.tally.keep(c)
 		}
 	})
 }

@@ -121,10 +121,11 @@ type places struct {
 func (p places) rows(dst []int64, adds []int) []int64 {
 	dst = slices.Grow(dst, len(adds))
 	if p.marked == nil {
-		for _, add := range adds {
-			dst = append(dst, p.from+int64(add))
+		added := dst[len(dst):][:len(adds)]
+		for i, add := range adds {
+			added[i] = p.from + int64(add)
 		}
-		return dst
+		return dst[:len(dst)+len(adds)]
 	}
 	w, word := -1, uint64(0)
 	next := 0 // the add that the lowest bit of word marks

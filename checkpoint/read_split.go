@@ -51,17 +51,22 @@ func (g *groupPlan) materializedAtOnce(chunks []leaf.Chunk, rows []int64) []int6
 }
 
 // unread returns the rows of a piece that the step has yet to read. If there are any, it also returns their chunks.
-// enough is as for [piece.wanted].
-func (s rowStep) unread(ctx context.Context, p *piece, enough int64) (rows []int64, chunks []leaf.Chunk, err error) {
-	_, rows = p.wanted(s, enough)
-	if len(rows) == 0 {
+func (s rowStep) unread(ctx context.Context, p *piece) (rows []int64, chunks []leaf.Chunk, err error) {
+	adds, total := p.wanted(s, everyAdd)
+	if total == 0 {
 		return nil, nil, nil
 	}
+	chunks, err = s.chunks(ctx, p)
+	return p.rowsOf(nil, adds, total), chunks, err
+}
+
+// chunks returns the chunks that the step reads for a piece, with the pages that are known.
+func (s rowStep) chunks(ctx context.Context, p *piece) ([]leaf.Chunk, error) {
 	plan, err := s.plan(ctx, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return rows, p.group.id().recall(plan.chunks), nil
+	return p.group.id().recall(plan.chunks), nil
 }
 
 // shorten ends a local piece after the adds that the last step may read at once, and returns the rest.
@@ -70,15 +75,23 @@ func (s rowStep) shorten(ctx context.Context, p *piece) (rest *piece, err error)
 		return nil, nil
 	}
 	// Listing all rows for each part of a long piece would be quadratic, and no other worker can help here.
-	rows, chunks, err := s.unread(ctx, p, 2*p.group.maxMaterialized())
-	if err != nil || len(rows) == 0 {
+	most := 2 * p.group.maxMaterialized()
+	adds, total := p.wanted(s, most)
+	if total == 0 {
+		return nil, nil
+	}
+	chunks, err := s.chunks(ctx, p)
+	if err != nil {
 		return nil, err
 	}
-	first := p.group.materializedAtOnce(chunks, rows)
-	if len(first) < len(rows) {
-		rest = p.cutAt(first[len(first)-1] + 1)
+	if total > most {
+		first := p.group.materializedAtOnce(chunks, p.rowsOf(nil, adds, total))
+		if int64(len(first)) < total {
+			rest = p.cutAt(first[len(first)-1] + 1)
+		}
+		total = int64(len(first))
 	}
-	p.pageBytes = seekerBytes(chunks, p.picks(first))
+	p.pageBytes = seekerBytes(chunks, p.picks(total))
 	return rest, nil
 }
 

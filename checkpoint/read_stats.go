@@ -93,7 +93,8 @@ func (p *piece) replaceStructs(s *selection, parsed *colstats.Batch, adds, missi
 		s.refine(batchOps.Take(parsed, withText), replaced)
 	}
 	// An excluded add may still be yielded. Its text wasn't read, so nothing is known about it.
-	unread := slices.DeleteFunc(listBits(s.needsText), func(add int) bool { return colstats.IsSet(s.kept, add) })
+	unread := slices.Clone(listBits(s.needsText))
+	unread = slices.DeleteFunc(unread, func(add int) bool { return colstats.IsSet(s.kept, add) })
 	if len(unread) == 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -25,7 +26,7 @@ type rowStep struct {
 	wanted func(*piece, *selection) []int
 	// wantsAll reports whether the step requests all adds of a row group, without waiting for the steps before it.
 	wantsAll func(*groupPlan) bool
-	// read is called for each selection in turn, even if no add is wanted. It takes the list of adds over.
+	// read is called for each selection in turn, even if no add is wanted. It must not change the list of adds.
 	read func(p *piece, s *selection, adds []int, r *seeker) error
 }
 
@@ -117,19 +118,26 @@ func (c *Checkpoint) inParallel(
 	return mapped(ctx, c.o.Workers, limit.admitted(pieces), work, (*piece).release)
 }
 
-// wanted returns the adds of each selection that a step has yet to read, and the rows of all these. Once it has more
-// than enough adds, it leaves out the later selections.
-func (p *piece) wanted(step rowStep, enough int64) (adds [][]int, rows []int64) {
-	total := int64(0)
+// wanted returns the adds of each selection that a step has yet to read, and their number. Once it has more than enough
+// adds, it leaves out the later selections.
+func (p *piece) wanted(step rowStep, enough int64) (adds [][]int, total int64) {
 	for i := 0; i < len(p.selections) && total <= enough; i++ {
 		adds = append(adds, step.wanted(p, p.selections[i]))
 		total += int64(len(adds[i]))
 	}
-	rows = make([]int64, 0, total)
+	return adds, total
+}
+
+// rowLists has buffers for the rows that a step reads.
+var rowLists freelist.Pool[[]int64]
+
+// rowsOf appends the rows of a result of [piece.wanted].
+func (p *piece) rowsOf(dst []int64, adds [][]int, total int64) []int64 {
+	dst = slices.Grow(dst, int(total))
 	for i := range adds {
-		rows = p.selections[i].at.rows(rows, adds[i])
+		dst = p.selections[i].at.rows(dst, adds[i])
 	}
-	return adds, rows
+	return dst
 }
 
 // everyAdd makes [piece.wanted] leave nothing out.
@@ -158,9 +166,13 @@ func mayBeWrongIndex(err error) bool {
 
 func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode fetchMode) (err error) {
 	defer p.group.file.recovered(&err)
-	wanted, rows := p.wanted(step, everyAdd)
+	wanted, total := p.wanted(step, everyAdd)
 	var r *seeker
-	if len(rows) > 0 {
+	if total > 0 {
+		buffer := rowLists.Get()
+		defer rowLists.PutWeak(buffer)
+		rows := p.rowsOf((*buffer)[:0], wanted, total)
+		*buffer = rows
 		plan, err := p.group.id().plan(ctx, mode)
 		if err != nil {
 			return err
@@ -174,7 +186,7 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 		}
 		r = newSeeker(plan)
 		defer r.close()
-		if err := r.open(p.file(), chunks, rows, p.picks(rows), c.o); err != nil {
+		if err := r.open(p.file(), chunks, rows, p.picks(total), c.o); err != nil {
 			return err
 		}
 	}
@@ -189,8 +201,8 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 	return nil
 }
 
-// picks reports whether rows are so few that their values are copied out of the pages one by one.
-func (p *piece) picks(rows []int64) bool { return int64(len(rows)) <= (p.to-p.from)/pickedShare }
+// picks reports whether some rows are so few that their values are copied out of the pages one by one.
+func (p *piece) picks(rows int64) bool { return rows <= (p.to-p.from)/pickedShare }
 
 // endStep reports what a step has excluded, and removes the selections that are empty.
 func (p *piece) endStep() {

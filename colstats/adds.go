@@ -92,11 +92,6 @@ func decodeAdds(ctx context.Context, selections []Selection) ([]*action.Add, err
 	return readSelected(ctx, selections, storedadds.Selection.DecodeAll, storedadds.Parse)
 }
 
-// outlineAdds is like decodeAdds, but needn't read statistics: see [storedadds.Selection].
-func outlineAdds(ctx context.Context, selections []Selection) ([]*action.Add, error) {
-	return readSelected(ctx, selections, storedadds.Selection.OutlineAll, storedadds.Parse)
-}
-
 // readSelected returns the selected adds in order. fetch reads the stored ones, and convert takes those in memory.
 func readSelected[Add any](
 	ctx context.Context, selections []Selection,

@@ -19,5 +19,5 @@ func init() {
 		BatchOf: batchOfKept,
 		KeysOf:  keptKeys,
 	})
-	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds, Outline: outlineAdds})
+	bridge.Register(bridge.Selections[Selection, action.Add]{Decode: decodeAdds})
 }

@@ -19,7 +19,7 @@ var (
 
 func init() {
 	bridge.Register(bridge.Snapshots[Snapshot, Head, Mismatch]{
-		BriefAdds:      (*Snapshot).briefAdds,
+		Columns:        (*Snapshot).columns,
 		BriefRemoves:   (*Snapshot).briefRemoves,
 		Forget:         (*Snapshot).forget,
 		ValidateHead:   (*Snapshot).validateHead,

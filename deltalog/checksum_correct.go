@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -112,11 +113,13 @@ func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatc
 	hash := func(k action.Key) filehash.Key { return filehash.KeyOf([]byte(k.Path), []byte(k.DV)) }
 	unmatched := map[filehash.Key]bool{} // the adds of s that right hasn't yielded yet
 	removed := map[filehash.Key]bool{}
-	for a, err := range s.briefAdds(ctx) {
+	for c, err := range s.columns(ctx, storedadds.Identity) {
 		if err != nil {
 			return err
 		}
-		unmatched[hash(a.Key())] = true
+		for i := range c.Len {
+			unmatched[hash(c.ActionKey(i))] = true
+		}
 	}
 	for r, err := range s.briefRemoves(ctx) {
 		if err != nil {

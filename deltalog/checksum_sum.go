@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 )
 
 // This file finds out whether a checksum file differs from a replay only because its writer has added up commits that
@@ -87,23 +88,19 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 	file := func(path string) filehash.Key { return key(action.Key{Path: action.CanonicalPath(path)}) }
 	var removed filehash.Key
 	keys := map[filehash.Key]filehash.Key{} // for each known file: the key of its live add, or removed
-	addAll := func(adds iter.Seq2[*action.Add, error]) error {
-		for a, err := range adds {
-			if err != nil {
-				return err
-			}
-			keys[file(a.Path)] = key(a.Key())
-		}
-		return nil
-	}
 	for r, err := range s.briefRemoves(ctx) {
 		if err != nil {
 			return err
 		}
 		keys[file(r.Path)] = removed
 	}
-	if err := addAll(s.briefAdds(ctx)); err != nil {
-		return err
+	for c, err := range s.columns(ctx, storedadds.Identity) {
+		if err != nil {
+			return err
+		}
+		for i, path := range c.Paths {
+			keys[file(path)] = key(c.ActionKey(i))
+		}
 	}
 	read := func(ctx context.Context, c CommitFile) (*Commit, error) { return l.Commit(ctx, c.Version) }
 	for c, err := range readEach(ctx, commits, read) {
@@ -116,8 +113,11 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 			}
 			keys[file(r.Path)] = removed
 		}
-		if err := addAll(c.Adds()); err != nil {
-			return err
+		for a, err := range c.Adds() {
+			if err != nil {
+				return err
+			}
+			keys[file(a.Path)] = key(a.Key())
 		}
 	}
 	return nil

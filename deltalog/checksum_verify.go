@@ -98,11 +98,12 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 	if s.checkpoint == nil {
 		return summary{size: &Size{}}, nil // every table starts empty
 	}
-	files, bytes, err := replayOps.CountAdds(s.checkpoint.Checkpoint, ctx)
+	t, err := replayOps.Totals(s.checkpoint.Checkpoint, ctx)
 	if err != nil {
 		return summary{}, errtext.Errorf("deltalog: %w", err)
 	}
-	return summary{size: &Size{files, bytes}, protocol: s.checkpoint.protocol, metadata: s.checkpoint.metadata}, nil
+	size := &Size{t.Files, t.Bytes}
+	return summary{size: size, protocol: s.checkpoint.protocol, metadata: s.checkpoint.metadata}, nil
 }
 
 // CompareCheckpoint is like [Snapshot.Compare], for a checkpoint that the caller has read. It usually takes one

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/caching"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -281,16 +282,12 @@ func (l *Log) factsIn(
 		return has, nil
 	}
 	isOther := func(path, _ []byte) bool { return !subjects[fileSubject(string(path))] }
-	for text, err := range replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, isOther) {
+	for c, err := range replayOps.Columns(s.checkpoint.Checkpoint, ctx, isOther, storedadds.Identity) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
-		a, err := action.Parse(text)
-		if err != nil {
-			return nil, l.damagedCheckpoint(set, err)
-		}
-		if add, ok := a.(*action.Add); ok {
-			has[liveFact(add.Key())] = true
+		for i := range c.Len {
+			has[liveFact(c.ActionKey(i))] = true
 		}
 	}
 	for r, err := range replayOps.BriefRemoves(s.checkpoint.Checkpoint, ctx, isOther) {

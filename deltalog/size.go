@@ -88,16 +88,10 @@ func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
 	return size, err
 }
 
+// size is like Size, but fails if the checkpoint is damaged.
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
-	var t storedadds.Totals
 	pinned := *s
-	pinned.pinned = true // a verification wants the size by this very checkpoint
-	err := pinned.eachColumns(ctx, storedadds.Size, func(c *storedadds.Columns) error {
-		t.Add(c)
-		return nil
-	})
-	if err != nil {
-		return Size{}, err
-	}
-	return Size{t.Files, t.Bytes}, nil
+	pinned.pinned = true
+	t, err := storedadds.Sum(pinned.columns(ctx, storedadds.Size))
+	return Size{t.Files, t.Bytes}, err
 }

@@ -135,7 +135,7 @@ func (s *Snapshot) tally(
 	ctx context.Context, buckets int64, mayDiffer func(filehash.Key) bool, common storedadds.Totals,
 	visit func(path, vector []byte),
 ) (t tally, err error) {
-	count := func(c *storedadds.Columns) error {
+	count := func(c *storedadds.Columns) {
 		t.all.Add(c)
 		same := make([]int, 0, c.Len)
 		var path, vector []byte
@@ -151,11 +151,16 @@ func (s *Snapshot) tally(
 		}
 		c.Keep(same)
 		t.common.Add(c)
-		return nil
 	}
 	err = s.WithFallback(ctx, func(s *Snapshot) error {
 		t = tally{all: common, common: common, sums: make(bucketSums, buckets)}
-		return s.eachColumns(ctx, storedadds.Path|storedadds.Vector|storedadds.Size|storedadds.Rows, count)
+		for c, err := range s.columns(ctx, storedadds.Identity|storedadds.Size|storedadds.Rows) {
+			if err != nil {
+				return err
+			}
+			count(c)
+		}
+		return nil
 	})
 	return t, err
 }

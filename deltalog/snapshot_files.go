@@ -154,31 +154,25 @@ func (s *Snapshot) setColumns(b *colstats.Batch, c *chunk, o BatchOptions, field
 	return nil
 }
 
-// eachColumns visits some fields of all adds, in log order. It returns an error of visit as it is.
-func (s *Snapshot) eachColumns(ctx context.Context, f storedadds.Fields, visit func(*storedadds.Columns) error) error {
-	noFacts := &colstats.Layout{Table: &schema.Table{}}
-	for b, err := range s.batches(ctx, noFacts, BatchOptions{}, storedadds.Request{Fields: f}) {
-		if err == nil {
-			err = visit(batchOps.Columns(b))
-		}
-		if err != nil {
-			return err
+// columns yields some fields of all adds. Like [Snapshot.Batches], it goes on after a damaged page.
+func (s *Snapshot) columns(ctx context.Context, fields storedadds.Fields) storedadds.Stream {
+	return func(yield func(*storedadds.Columns, error) bool) {
+		noFacts := &colstats.Layout{Table: &schema.Table{}}
+		for b, err := range s.batches(ctx, noFacts, BatchOptions{}, storedadds.Request{Fields: fields}) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if !yield(batchOps.Columns(b), nil) {
+				return
+			}
 		}
 	}
-	return nil
 }
 
 // Adds parses and yields the adds of the snapshot in log order. The caller may change them.
 func (s *Snapshot) Adds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	return actions(ctx, s, addKind)
-}
-
-// briefAdds is like Adds, for callers that need only the paths, the sizes and the deletion vectors. The other fields
-// may be unset. It reads no statistics of the checkpoint.
-func (s *Snapshot) briefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	kind := addKind
-	kind.stored = (*Snapshot).storedBriefAdds
-	return actions(ctx, s, kind)
 }
 
 // State returns the content for a checkpoint of this snapshot. The snapshot must stay open until the checkpoint is
@@ -227,11 +221,6 @@ var (
 
 func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
 	return storedActions[*action.Add](s, s.checkpoint.Adds(ctx, s.seen()))
-}
-
-func (s *Snapshot) storedBriefAdds(ctx context.Context) iter.Seq2[*action.Add, error] {
-	lines := replayOps.BriefAdds(s.checkpoint.Checkpoint, ctx, s.seen())
-	return storedActions[*action.Add](s, lines)
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {

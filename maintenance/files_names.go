@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/filename"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -188,6 +189,16 @@ func (n *fileNames) addAction(a action.Action) error {
 		return errors.Join(n.addFile(a.Path), n.addVector(a.DeletionVector))
 	case *action.CDC:
 		return n.addFile(a.Path)
+	}
+	return nil
+}
+
+// addFiles adds the files of some adds.
+func (n *fileNames) addFiles(c *storedadds.Columns) error {
+	for i, path := range c.Paths {
+		if err := errors.Join(n.addFile(path), n.addVector(c.Vectors.At(i))); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
 	"github.com/deltaskip/deltaskip/internal/base/property"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/base/volume"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
@@ -161,15 +162,19 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 
 // keepFiles keeps the files of a version. Those of the newest one are expected in the table's folder.
 func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
-	for a, err := range snapshotOps.BriefAdds(s, ctx) {
+	// With the sizes, verifying the checkpoint needs no pass of its own.
+	for files, err := range snapshotOps.Columns(s, ctx, storedadds.Identity|storedadds.Size) {
 		if err == nil {
-			err = g.needed.addAction(a)
+			err = g.needed.addFiles(files)
 		}
 		if err != nil {
 			return err
 		}
-		if s.Version == g.head.Version {
-			g.needed.expect(a.Path)
+		if s.Version != g.head.Version {
+			continue
+		}
+		for _, path := range files.Paths {
+			g.needed.expect(path)
 		}
 	}
 	return nil

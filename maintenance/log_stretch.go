@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -160,16 +161,14 @@ func visitCheckpoint(ctx context.Context, store logstore.Store, names []string, 
 		return err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
-	for line, err := range replayOps.BriefAdds(c, ctx, nil) {
-		var a action.Action
-		if err == nil {
-			a, err = action.Parse(line)
-		}
-		if add, ok := a.(*action.Add); ok && err == nil {
-			err = visit(record{adds, add.Path, add.DeletionVector, names[0]})
-		}
+	for files, err := range replayOps.Columns(c, ctx, nil, storedadds.Identity) {
 		if err != nil {
 			return err
+		}
+		for i, path := range files.Paths {
+			if err := visit(record{adds, path, files.Vectors.At(i), names[0]}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

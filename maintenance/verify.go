@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/base/volume"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -78,18 +79,29 @@ func readCheckpoint(
 		return nil, err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
-	lines := replayOps.BriefAdds(c, ctx, nil)
 	if needed == nil {
-		lines = checkpointOps.CheckedLiveActions(c, ctx)
+		return checkActions(ctx, c, names[0])
 	}
+	var totals storedadds.Totals
+	for files, err := range replayOps.Columns(c, ctx, nil, storedadds.Identity|storedadds.Size) {
+		if err == nil {
+			err = needed.addFiles(files)
+		}
+		if err != nil {
+			return nil, err
+		}
+		totals.Add(files)
+	}
+	return &deltalog.Head{Size: &deltalog.Size{Files: totals.Files, Bytes: totals.Bytes}}, nil
+}
+
+// checkActions is readCheckpoint for a checkpoint that is to replace other files.
+func checkActions(ctx context.Context, c *checkpoint.Checkpoint, name string) (*deltalog.Head, error) {
 	content := &deltalog.Head{Size: &deltalog.Size{}}
-	for line, err := range lines {
+	for line, err := range checkpointOps.CheckedLiveActions(c, ctx) {
 		var a action.Action
 		if err == nil {
 			a, err = action.Parse(line)
-		}
-		if err == nil && needed != nil {
-			err = needed.addAction(a)
 		}
 		if err != nil {
 			return nil, err
@@ -104,8 +116,8 @@ func readCheckpoint(
 			content.Metadata = a
 		}
 	}
-	if needed == nil && (content.Protocol == nil || content.Metadata == nil) {
-		return nil, fmt.Errorf("%s lacks the protocol or the metadata: %w", names[0], checkpoint.ErrCorrupt)
+	if content.Protocol == nil || content.Metadata == nil {
+		return nil, fmt.Errorf("%s lacks the protocol or the metadata: %w", name, checkpoint.ErrCorrupt)
 	}
 	return content, nil
 }

@@ -54,8 +54,7 @@ type KeptFacts[Batch, Layout, Facts, Keys any] struct {
 
 // Selections has functions of package colstats, by which the index of files reads adds without a detour through JSON.
 type Selections[Selection, Add any] struct {
-	Decode  func(context.Context, []Selection) ([]*Add, error)
-	Outline func(context.Context, []Selection) ([]*Add, error)
+	Decode func(context.Context, []Selection) ([]*Add, error)
 }
 
 // Checkpoints has functions of package checkpoint, for the index of files and for maintenance.
@@ -86,8 +85,8 @@ type Downloads[Checkpoint, Layout any] struct {
 // Replays has functions of package checkpoint, for snapshots and maintenance.
 type Replays[Checkpoint, Scan, Seen any] struct {
 	Forget        func(*Checkpoint)
-	CountAdds     func(*Checkpoint, context.Context) (files, bytes int64, err error)
-	BriefAdds     func(*Checkpoint, context.Context, Seen) iter.Seq2[[]byte, error]
+	Totals        func(*Checkpoint, context.Context) (storedadds.Totals, error)
+	Columns       func(*Checkpoint, context.Context, Seen, storedadds.Fields) storedadds.Stream
 	BriefRemoves  func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	ParsedRemoves func(*Checkpoint, context.Context, Seen) iter.Seq2[*action.Remove, error]
 	HasVectors    func(*Checkpoint) bool
@@ -96,7 +95,7 @@ type Replays[Checkpoint, Scan, Seen any] struct {
 
 // Snapshots has functions of package deltalog, for maintenance.
 type Snapshots[Snapshot, Head, Mismatch any] struct {
-	BriefAdds      func(*Snapshot, context.Context) iter.Seq2[*action.Add, error]
+	Columns        func(*Snapshot, context.Context, storedadds.Fields) storedadds.Stream
 	BriefRemoves   func(*Snapshot, context.Context) iter.Seq2[*action.Remove, error]
 	Forget         func(*Snapshot)
 	ValidateHead   func(*Snapshot, context.Context, *Head) error

@@ -1,6 +1,9 @@
 package storedadds
 
 import (
+	"iter"
+	"unsafe"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
@@ -20,8 +23,8 @@ type Columns struct {
 	Sizes    []int64
 	Modified []int64
 	Records  []int64 // with the deleted rows; may be Unknown
-	Deleted  []int64 // cardinality of the deletion vector, or 0
 
+	Deleted Sparse[int64] // cardinality of the deletion vector
 	Vectors Sparse[*action.DeletionVector]
 	// Files may share these maps, so callers must not change them. Empty tags may be nil.
 	Partitions, Tags           Sparse[map[string]*string]
@@ -30,6 +33,9 @@ type Columns struct {
 
 	Adds []*action.Add // an add is nil if it has to be read from its line
 }
+
+// A Stream yields the columns of files in log order. Iteration stops at the first error.
+type Stream = iter.Seq2[*Columns, error]
 
 // A Sparse column is nil if no file has a value.
 type Sparse[T any] []T
@@ -60,16 +66,23 @@ func (c *Columns) Row(i int) int {
 
 // LiveRows returns the number of a file's rows without the deleted ones, or [Unknown].
 func (c *Columns) LiveRows(i int) int64 {
-	records, deleted := c.Records[i], c.Deleted[i]
+	records, deleted := c.Records[i], c.Deleted.At(i)
 	if deleted < 0 || records < deleted {
 		return Unknown
 	}
 	return records - deleted
 }
 
-// Key returns the identity of a file. It needs [Path] and [Vector].
+// Key returns the identity of a file. It needs the fields of [Identity].
 func (c *Columns) Key(i int) filehash.Key {
-	return filehash.KeyOf([]byte(c.Paths[i]), []byte(c.Vectors.At(i).UniqueID()))
+	path := unsafe.Slice(unsafe.StringData(c.Paths[i]), len(c.Paths[i])) // only read; a copy would be allocated
+	return filehash.KeyOf(path, []byte(c.Vectors.At(i).UniqueID()))
+}
+
+// ActionKey is like [Columns.Key], but returns the key of the file's actions.
+func (c *Columns) ActionKey(i int) action.Key {
+	add := action.Add{Path: c.Paths[i], DeletionVector: c.Vectors.At(i)}
+	return add.Key()
 }
 
 // Fill gives an add the fields that the columns have of a file. It sets no statistics.

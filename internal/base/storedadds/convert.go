@@ -55,7 +55,6 @@ func NewColumns(n int, f Fields) *Columns {
 		Paths:    column[string](n, f&Path),
 		Sizes:    column[int64](n, f&Size),
 		Modified: column[int64](n, f&Modified),
-		Deleted:  column[int64](n, f&Deleted),
 		Adds:     column[*action.Add](n, f&Whole),
 	}
 	if f.Has(Records | TypedRecords) {
@@ -89,7 +88,7 @@ func (c *Columns) Set(i int, add *action.Add, f Fields) {
 		c.Records[i] = RecordsIn([]byte(add.Stats))
 	}
 	if f.Has(Deleted) && add.DeletionVector != nil {
-		c.Deleted[i] = add.DeletionVector.Cardinality
+		c.Deleted.Set(i, c.Len, add.DeletionVector.Cardinality)
 	}
 	if f.Has(Vector) && add.DeletionVector != nil {
 		c.Vectors.Set(i, c.Len, add.DeletionVector)

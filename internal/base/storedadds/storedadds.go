@@ -44,9 +44,6 @@ type Selection interface {
 	// DecodeAll is like ReadAll, but returns what [Parse] would make of the lines. If an add is selected twice,
 	// both places get the same pointer.
 	DecodeAll(ctx context.Context, all []Selection) ([]*action.Add, error)
-	// OutlineAll is like DecodeAll, but reads no statistics apart from stats_parsed.numRecords. Without that, Stats is
-	// empty. The adds may share their maps.
-	OutlineAll(ctx context.Context, all []Selection) ([]*action.Add, error)
 }
 
 // Parse returns the add in a line of JSON.

@@ -14,9 +14,6 @@ func (t *Totals) Add(c *Columns) {
 		bytes += max(size, 0)
 	}
 	t.Bytes += bytes
-	if c.Deleted == nil {
-		return
-	}
 	rows := t.Rows
 	for i := 0; i < len(c.Records) && rows >= 0; i++ {
 		live := c.LiveRows(i)
@@ -26,4 +23,15 @@ func (t *Totals) Add(c *Columns) {
 		}
 	}
 	t.Rows = rows
+}
+
+// Sum returns the totals of all files of a stream.
+func Sum(files Stream) (t Totals, _ error) {
+	for c, err := range files {
+		if err != nil {
+			return Totals{}, err
+		}
+		t.Add(c)
+	}
+	return t, nil
 }

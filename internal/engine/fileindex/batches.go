@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
@@ -87,14 +88,38 @@ func (b *Batch) completeAdds(ctx context.Context) error {
 			unread = append(unread, i)
 		}
 	}
-	if unread == nil {
-		return nil
-	}
-	adds, err := selectionOps.Decode(ctx, []colstats.Selection{b.selectAdds(unread)})
+	adds, err := b.readAdds(ctx, unread)
 	for i, add := range adds {
 		b.Adds[unread[i]] = add
 	}
 	return err
+}
+
+// completeColumns reads some fields from the lines of a batch whose stream delivers no columns.
+func (b *Batch) completeColumns(ctx context.Context, fields storedadds.Fields) error {
+	if batchOps.Columns(b.Facts) != nil {
+		return nil
+	}
+	files := make([]int, b.Len)
+	for i := range files {
+		files[i] = i
+	}
+	adds, err := b.readAdds(ctx, files)
+	if err != nil {
+		return err
+	}
+	places := b.Places
+	b.Columns = storedadds.FromAdds(adds, fields)
+	b.Places = places
+	return nil
+}
+
+// readAdds reads the adds that selectAdds selects.
+func (b *Batch) readAdds(ctx context.Context, files []int) ([]*action.Add, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	return selectionOps.Decode(ctx, []colstats.Selection{b.selectAdds(files)})
 }
 
 // selectAdds selects the whole adds of some files, which ascend. The scan must have had the option Lines.

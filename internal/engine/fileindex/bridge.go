@@ -19,6 +19,7 @@ var (
 	commitOps     = bridge.Of[bridge.Commits[deltalog.Commit]]()
 	logOps        = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 	removalOps    = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit, strays.View]]()
+	replayOps     = bridge.Of[bridge.Replays[checkpoint.Checkpoint, checkpoint.Scan, checkpoint.Seen]]()
 	scanOps       = bridge.Of[bridge.Scans[deltalog.Snapshot, colstats.Layout, deltalog.BatchOptions, colstats.Batch]]()
 	selectionOps  = bridge.Of[bridge.Selections[colstats.Selection, action.Add]]()
 	tailOps       = bridge.Of[bridge.Tails[deltalog.Log, deltalog.Head, deltalog.CommitFile, deltalog.Parts]]()

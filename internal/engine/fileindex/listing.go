@@ -8,14 +8,12 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // A Listing has the files of a version that a program keeps, for maintenance. Such a caller chooses among all files by
-// their outlines, again and again, and needs the whole adds of few.
-//
-// An outline is an add without statistics, apart from the number of rows. Outlines share their maps, so callers must
-// not change them.
+// a few columns, again and again, and needs the whole adds of few.
 type Listing interface {
 	// Follow tells a follower what has changed since a cursor, and moves the cursor on. If it can't tell that, it
 	// resets the follower, and adds all files. After an error, the cursor is valid for what the follower has been told.
@@ -32,14 +30,21 @@ type Listing interface {
 	Room() int64
 }
 
+// ListedFields are what maintenance needs to choose among files.
+const ListedFields = storedadds.Identity | storedadds.Size | storedadds.Modified | storedadds.TypedRecords |
+	storedadds.Deleted | storedadds.Partition | storedadds.Tags | storedadds.Provider
+
 // A Follower keeps what it needs of the files of a listing. It may be told of a change twice.
 type Follower interface {
 	Reset()
 	Remove(file uint64) // by [FileHash]; the follower may never have had the file
-	// NeedsRecords reports whether to read the statistics of a file whose outline lacks the number of rows.
-	NeedsRecords(outline *action.Add) bool
-	// Add adds a file. Any earlier add with the same [FileHash] was removed before. The outline may be a whole add.
-	Add(outline *action.Add, ref Ref)
+	// Choose is that of a [storedadds.Request]. The follower may be told of other files, too.
+	Choose(*storedadds.Columns) []int
+	// NeedsRecords reports whether to read the statistics of a file whose columns lack the number of rows.
+	NeedsRecords(c *storedadds.Columns, i int) bool
+	// Add adds a file of some columns with the [ListedFields]. Any earlier add with the same [FileHash] was removed
+	// before.
+	Add(c *storedadds.Columns, i int, ref Ref)
 }
 
 // A Cursor says what a follower has been told. The zero Cursor means nothing.
@@ -60,13 +65,14 @@ type Ref struct {
 	place int64
 }
 
-// RefOf returns the Ref of an add whose place is unknown.
-func RefOf(add *action.Add) Ref { return refAt(add, keyOf(add), ^0) }
+// unknownPlace is the place of a file that no generation has found.
+const unknownPlace = ^0
 
-func refAt(add *action.Add, k key, place int64) Ref {
+// refAt returns the Ref of a file of some columns, which has the given key.
+func refAt(c *storedadds.Columns, i int, k key, place int64) Ref {
 	ref := Ref{Path: k.Lo, File: k.Lo, place: place}
-	if add.DeletionVector != nil {
-		ref.Path = PathHash(add.Path)
+	if c.Vectors.At(i) != nil {
+		ref.Path = PathHash(c.Paths[i])
 	}
 	return ref
 }
@@ -141,8 +147,9 @@ type Whole []*action.Add
 // Follow implements [Listing].
 func (w Whole) Follow(_ context.Context, _ *Cursor, to Follower) error {
 	to.Reset()
-	for _, add := range w {
-		to.Add(add, RefOf(add))
+	c := storedadds.FromAdds(w, ListedFields)
+	for i := range c.Len {
+		to.Add(c, i, refAt(c, i, c.Key(i), unknownPlace))
 	}
 	return nil
 }

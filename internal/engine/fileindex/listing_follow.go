@@ -4,14 +4,15 @@ import (
 	"context"
 	"sort"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// This file tells a follower of outlines: those of the checkpoint once, and then those of each commit.
+// This file tells a follower of files: those of the checkpoint once, and then those of each commit.
 
 func (l *listing) Follow(ctx context.Context, cursor *Cursor, to Follower) error {
 	x := l.index
@@ -39,12 +40,15 @@ func (f *following) reset() {
 	f.to.Reset()
 }
 
+func (f *following) request() storedadds.Request {
+	return storedadds.Request{Fields: ListedFields, Choose: f.to.Choose}
+}
+
 func (f *following) tellSnapshot(ctx context.Context, s *deltalog.Snapshot) error {
 	f.reset()
-	all := func(ctx context.Context) batches {
-		return s.Batches(ctx, f.program.Layout(), deltalog.BatchOptions{Stats: f.stats, Prune: f.program.Prune()})
-	}
-	if err := f.tell(ctx, all, func(add *action.Add, _ int) (Ref, bool) { return RefOf(add), true }); err != nil {
+	all := prunedBatches(ctx, s, f.program, deltalog.BatchOptions{Stats: f.stats}, f.request())
+	add := func(b *Batch, i, _ int) { f.to.Add(b.Columns, i, refAt(b.Columns, i, b.Key(i), unknownPlace)) }
+	if err := f.tell(ctx, all, add); err != nil {
 		return err
 	}
 	f.cursor.version = s.Version
@@ -76,10 +80,14 @@ func (f *following) tellCheckpoint(ctx context.Context, g *generation, version i
 	if g.stored == nil {
 		return nil
 	}
-	all := func(ctx context.Context) batches { return g.stored.batches(ctx, f.program.Layout()) }
-	return f.tell(ctx, all, func(add *action.Add, position int) (Ref, bool) {
-		k := keyOf(add)
-		return refAt(add, k, int64(position)), !g.recent.hasReplaced(k, version)
+	request := f.request()
+	request.AllRows = true
+	scan := checkpoint.Scan{Layout: f.program.Layout(), Stats: f.stats, Prune: f.program.Prune()}
+	replayOps.Track(g.stored.checkpoint, &scan, request)
+	return f.tell(ctx, g.stored.scan(ctx, scan), func(b *Batch, i, position int) {
+		if k := b.Key(i); !g.recent.hasReplaced(k, version) {
+			f.to.Add(b.Columns, i, refAt(b.Columns, i, k, int64(position)))
+		}
 	})
 }
 
@@ -91,12 +99,47 @@ func (f *following) tellAdded(ctx context.Context, log *deltalog.Log, files []*f
 	for _, file := range files { // the program may have kept only its earlier add
 		f.to.Remove(file.key.Lo)
 	}
-	all := func(ctx context.Context) batches {
-		return newSegment(log, files, f.stats).batches(ctx, f.program.Layout())
-	}
-	return f.tell(ctx, all, func(add *action.Add, position int) (Ref, bool) {
-		return refAt(add, files[position].key, ^files[position].added), true
+	all := newSegment(log, files, f.stats).batches(ctx, f.program.Layout())
+	return f.tell(ctx, all, func(b *Batch, i, position int) {
+		f.to.Add(b.Columns, i, refAt(b.Columns, i, files[position].key, ^files[position].added))
 	})
+}
+
+// tell calls add for the files that the program keeps of a stream. position counts all files of the stream.
+func (f *following) tell(ctx context.Context, all batches, add func(b *Batch, i, position int)) error {
+	first := 0
+	return visitBatches(ctx, f.program, all, func(b *Batch) error {
+		if err := b.completeColumns(ctx, ListedFields); err != nil {
+			return err
+		}
+		for from := 0; from < b.Len; from += decodeFiles { // which bounds the whole adds in memory
+			to := min(from+decodeFiles, b.Len)
+			if err := f.completeRecords(ctx, b, from, to); err != nil {
+				return err
+			}
+			for i := from; i < to; i++ {
+				add(b, i, first+b.Row(i))
+			}
+		}
+		first += b.Facts.Len()
+		return nil
+	})
+}
+
+// completeRecords reads the numbers of rows that the follower misses for some files. A checkpoint may have statistics
+// only as text, or an empty struct.
+func (f *following) completeRecords(ctx context.Context, b *Batch, from, to int) error {
+	var lacking []int
+	for i := from; i < to; i++ {
+		if b.Records[i] == storedadds.Unknown && f.to.NeedsRecords(b.Columns, i) {
+			lacking = append(lacking, i)
+		}
+	}
+	adds, err := b.readAdds(ctx, lacking)
+	for i, add := range adds {
+		b.Set(lacking[i], add, storedadds.Records)
+	}
+	return err
 }
 
 // tellOverflow reads the commits from the cursor up to a version, which the generation had no room for.

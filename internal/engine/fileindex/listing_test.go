@@ -10,43 +10,47 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
-// A follower keeps all outlines.
+// A follower keeps the listed fields of all files.
 type follower struct {
 	cursor      Cursor
-	outlines    map[uint64]*action.Add
+	files       map[uint64]*action.Add
 	refs        map[uint64]Ref
 	resets      int
 	added       int
-	whole       int  // adds with more statistics than the number of rows
 	countsNoRow bool // it needs no number of rows
 }
 
 func (f *follower) Reset() {
-	f.outlines = map[uint64]*action.Add{}
+	f.files = map[uint64]*action.Add{}
 	f.refs = map[uint64]Ref{}
 	f.resets++
 }
 
 func (f *follower) Remove(file uint64) {
-	delete(f.outlines, file)
+	delete(f.files, file)
 	delete(f.refs, file)
 }
 
-func (f *follower) NeedsRecords(*action.Add) bool { return !f.countsNoRow }
-
-func (f *follower) Add(outline *action.Add, ref Ref) {
-	f.outlines[ref.File] = outline
-	f.refs[ref.File] = ref
-	f.added++
-	if len(colstats.Statistics(outline.Stats).Value("minValues", "c1")) > 0 {
-		f.whole++
-	}
+func (f *follower) Choose(c *storedadds.Columns) []int {
+	return slices.Collect(bitset.Each(bitset.Range(0, c.Len)))
 }
 
-func outlineText(add *action.Add) string {
+func (f *follower) NeedsRecords(*storedadds.Columns, int) bool { return !f.countsNoRow }
+
+func (f *follower) Add(c *storedadds.Columns, i int, ref Ref) {
+	add := &action.Add{Stats: fmt.Sprintf(`{"numRecords":%d}`, max(c.Records[i], 0))}
+	c.Fill(add, i)
+	f.files[ref.File] = add
+	f.refs[ref.File] = ref
+	f.added++
+}
+
+func listedText(add *action.Add) string {
 	rows, _ := colstats.Statistics(add.Stats).NumRecords()
 	return fmt.Sprint(add.Key(), add.Size, add.PartitionValues["p"] == nil, rows)
 }
@@ -74,11 +78,11 @@ func (o *owner) checkFollow(f *follower, sql string) bool {
 		return false
 	}
 	var got, want []string
-	for _, add := range f.outlines {
-		got = append(got, outlineText(add))
+	for _, add := range f.files {
+		got = append(got, listedText(add))
 	}
 	for _, m := range files {
-		want = append(want, outlineText(m.Add))
+		want = append(want, listedText(m.Add))
 	}
 	slices.Sort(got)
 	slices.Sort(want)
@@ -127,7 +131,7 @@ func TestListingEqualsANewSnapshot(t *testing.T) {
 					o.checkFollow(f, sql)
 				}
 				var refs []Ref
-				for file, add := range f.outlines {
+				for file, add := range f.files {
 					if len(add.Path)%2 == seed%2 || add.DeletionVector != nil {
 						refs = append(refs, f.refs[file])
 					}
@@ -175,8 +179,8 @@ func TestFollowingCostsWhatHasChanged(t *testing.T) {
 	o := newOwner(h, 0)
 	f := &follower{countsNoRow: true}
 	_, listing := o.scan("true")
-	if err := listing.Follow(t.Context(), &f.cursor, f); err != nil || f.added != len(h.live) || f.whole != 0 {
-		t.Fatalf("the first call tells of %d files, and reads the statistics of %d: %v", f.added, f.whole, err)
+	if err := listing.Follow(t.Context(), &f.cursor, f); err != nil || f.added != len(h.live) {
+		t.Fatalf("the first call tells of %d files: %v", f.added, err)
 	}
 	h.commit(remove(h.take()))
 	h.grow(3)

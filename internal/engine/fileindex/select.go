@@ -63,7 +63,7 @@ type query struct {
 
 	// A [Listing] sets one of these.
 	named     *named     // chooses the files instead of the program
-	following *following // gets outlines instead of an answer
+	following *following // gets columns instead of an answer
 }
 
 var errManyFiles = errors.New("too many files are selected to hold their adds")

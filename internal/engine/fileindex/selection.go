@@ -106,6 +106,9 @@ func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files [
 		files, err = s.named.inCheckpoint(ctx, g)
 		return files, false, err
 	}
+	if g.stored.facts.mostFiles > s.maxFiles && keepsAll(ctx, s.program) {
+		return nil, false, errManyFiles
+	}
 	hits, err := g.searchStored(ctx, s)
 	if errors.Is(err, errTooLarge) {
 		inPass := &selection{program: s.program, maxFiles: s.maxFiles}
@@ -122,6 +125,16 @@ func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files [
 	}
 	files, err = g.stored.adds(ctx, hits)
 	return files, false, err
+}
+
+// keepsAll reports whether a program needs no column to keep a file.
+func keepsAll(ctx context.Context, p *vectorized.Program) bool {
+	if len(p.Layout().Demands) > 0 {
+		return false
+	}
+	const files = 1 // it can't tell them apart
+	hits, err := bounds.Search(ctx, p, nil, files, files)
+	return err == nil && len(hits) == files
 }
 
 // searchStored searches the columns of the checkpoint. It returns errTooLarge if they don't fit.

@@ -73,11 +73,16 @@ func (x *Index) newStored(c *checkpoint.Checkpoint, limit int64) *stored {
 
 // batches decodes all files, and notes where their adds are.
 func (s *stored) batches(ctx context.Context, layout *colstats.Layout) batches {
+	return s.scan(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats})
+}
+
+// scan is like batches, for any scan that yields all files.
+func (s *stored) scan(ctx context.Context, scan checkpoint.Scan) batches {
 	return func(yield func(*colstats.Batch, error) bool) {
 		began := time.Now()
 		s.loads.Add(1)
 		var all sources
-		for b, err := range s.checkpoint.Batches(ctx, checkpoint.Scan{Layout: layout, Stats: s.stats}) {
+		for b, err := range s.checkpoint.Batches(ctx, scan) {
 			if err != nil { // the batches before a broken file don't count as a success
 				s.noteRead(err)
 			}

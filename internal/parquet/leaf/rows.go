@@ -35,6 +35,11 @@ func (c *Column) LendRows(e *Entries, n int, rows []int64) error {
 	}
 	c.left -= n
 	c.done += int64(n)
+	if all := rowsWithin(rows, first, n); node.Rep == 0 && len(all) == n { // nothing has to be dropped
+		e.Rows = append(e.Rows, all...)
+		e.Len = n
+		return c.readValues(e, values)
+	}
 	if c.Begun()-first == int64(n) {
 		c.places = e.placeRows(c.places[:0], rowsWithin(rows, first, n), first)
 	} else { // the first entries may continue the row before

@@ -22,7 +22,7 @@ type census struct {
 
 	files      map[uint64]*file // by Ref.File
 	partitions map[string]*partition
-	newest     *action.Add // of all files, and so the least likely to be archived; nil if there is none
+	newest     action.Add // of all files, and so the least likely to be archived; without a path if there is none
 
 	unsettled [planKinds][]*partition // in which a plan may find work
 }

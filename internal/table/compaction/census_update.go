@@ -1,12 +1,16 @@
 package compaction
 
 import (
-	"cmp"
 	"context"
+	"math"
+	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/labels"
 )
@@ -18,7 +22,7 @@ func (c *compactor) updateCensus(ctx context.Context) error {
 	c.openCensus()
 	defer c.chargeCensus()
 	s := c.census
-	u := &update{compactor: c}
+	u := c.newUpdate()
 	err := c.listing.Follow(ctx, &s.cursor, u)
 	if err == nil && slices.ContainsFunc(u.thinned, needsUnsorted) {
 		s.cursor = fileindex.Cursor{}
@@ -31,7 +35,7 @@ func (c *compactor) updateCensus(ctx context.Context) error {
 		return err
 	}
 	c.part.counted = true
-	if c.part.newest == nil && s.newest != nil {
+	if c.part.newest == nil && s.newest.Path != "" {
 		c.part.newest = new(s.newest.ModificationTime)
 		if c.lasting { // a time in the future would make no file look new
 			c.part.newest = new(min(*c.part.newest, time.Now().UnixMilli()))
@@ -74,12 +78,22 @@ type update struct {
 	*compactor
 	getsAll bool         // it is told of all files, or of too many, so it can't keep those of other parts
 	thinned []*partition // which lack unsorted files, and have lost one of the others
+
+	newestChosen atomic.Int64 // the latest time of modification that Choose has seen since Reset
+
+	add   action.Add                        // the current file, without its statistics
+	known map[unsafe.Pointer]knownPartition // by the address of a map of partition values, which files share
+}
+
+func (c *compactor) newUpdate() *update {
+	return &update{compactor: c, known: map[unsafe.Pointer]knownPartition{}}
 }
 
 func (u *update) Reset() {
 	u.census.clear()
 	u.getsAll = true
 	u.thinned = nil
+	u.newestChosen.Store(math.MinInt64)
 }
 
 func (u *update) Remove(key uint64) {
@@ -93,26 +107,85 @@ func (u *update) Remove(key uint64) {
 	}
 }
 
-// NeedsRecords keeps a checkpoint's statistics from being read for files whose rows no rule counts.
-func (u *update) NeedsRecords(add *action.Add) bool {
-	if !u.byKey && add.DeletionVector == nil || u.clusteredByOthers(add) {
-		return false
+// Choose returns the files for which [compactor.mayChoose] may be true, so that the paths of the others aren't read.
+// It also returns the newest file, unless an earlier call has seen a newer one.
+func (u *update) Choose(c *storedadds.Columns) (chosen []int) {
+	newest := -1
+	latest := u.newestChosen.Load()
+	for i, modified := range c.Modified {
+		if modified >= latest {
+			newest, latest = i, modified
+		}
 	}
-	f := u.fileOf(add)
-	return !u.hasEnoughUnsorted(u.census.partitions[u.partitionKey(add)], &f)
+	u.newestChosen.Store(latest) // if calls overlap, a later one may only choose a file more
+	sorts := u.byKey || len(u.sortedBy) > 0
+	small := u.smallBytes()
+	for i, size := range c.Sizes {
+		if sorts || size < small || i == newest || c.Vectors.At(i) != nil && u.mayPurge(c.Records[i], c.Deleted.At(i)) {
+			chosen = append(chosen, i)
+		}
+	}
+	return chosen
 }
 
-func (u *update) Add(add *action.Add, ref fileindex.Ref) {
-	s := u.census
-	if s.newest == nil || isNewer(add, s.newest) {
-		s.newest = add
+// mayPurge reports whether a plan may choose a large file because of its deletion vector.
+func (u *update) mayPurge(records, deleted int64) bool {
+	f := file{records: records, deleted: deleted}
+	return u.automatic || u.o.Purge || records == storedadds.Unknown || f.deletedShare() > maxDeleted
+}
+
+// NeedsRecords keeps a checkpoint's statistics from being read for files whose rows no rule counts.
+func (u *update) NeedsRecords(c *storedadds.Columns, i int) bool {
+	if !u.byKey && c.Vectors.At(i) == nil {
+		return false
 	}
-	f := u.fileOf(add)
+	add := &u.add
+	c.Fill(add, i)
+	f := u.fileWith(add, storedadds.Unknown)
+	return !u.clusteredByOthers(add) && !u.hasEnoughUnsorted(u.census.partitions[u.partitionOf(add).key], &f)
+}
+
+// A knownPartition is what an update has found out about some partition values.
+type knownPartition struct {
+	key   string
+	isOdd bool
+}
+
+// maxKnownPartitions limits the maps of partition values that an update keeps alive.
+const maxKnownPartitions = 4 << 10
+
+// partitionOf describes the partition values of a file.
+func (u *update) partitionOf(add *action.Add) knownPartition {
+	values := reflect.ValueOf(add.PartitionValues).UnsafePointer()
+	p, found := u.known[values]
+	if found {
+		return p
+	}
+	if len(u.known) == maxKnownPartitions {
+		clear(u.known)
+	}
+	p = knownPartition{key: u.partitionKey(add), isOdd: u.hasOddPartition(add)}
+	u.known[values] = p
+	return p
+}
+
+func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
+	s := u.census
+	add := &u.add
+	c.Fill(add, i)
+	if s.newest.Path == "" || isNewer(add, &s.newest) {
+		s.newest = *add
+	}
+	f := u.fileWith(add, c.Records[i])
 	f.Ref = ref
-	if u.clusteredByOthers(add) || !u.mayChoose(&f) || u.hasOddPartition(add) {
+	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
 		return
 	}
-	key := u.partitionKey(add)
+	partition := u.partitionOf(add)
+	if partition.isOdd && !(u.o.Purge && f.deleted > 0) { // a purge can't skip a file, so it fails
+		return
+	}
+	key := partition.key
 	if !u.belongs(key, &f) {
 		return
 	}
@@ -140,13 +213,13 @@ func (u *update) Add(add *action.Add, ref fileindex.Ref) {
 
 // isNewer orders files as a group does, so the newest file is not the first of its group.
 func isNewer(a, b *action.Add) bool {
-	return cmp.Or(cmp.Compare(a.ModificationTime, b.ModificationTime), cmp.Compare(a.Path, b.Path)) > 0
+	return a.ModificationTime > b.ModificationTime || a.ModificationTime == b.ModificationTime && a.Path > b.Path
 }
 
 // pathShare is the share of its limit, as a divisor, up to which a census keeps all paths.
 const pathShare = 16
 
-// mayChoose reports whether a plan has to know a file.
+// mayChoose reports whether a plan has to know a file. [update.Choose] must keep all such files.
 func (c *compactor) mayChoose(f *file) bool {
 	switch {
 	case !c.lasting && c.isLeftToOthers(f): // beside a call of Compact, which has a census of its own

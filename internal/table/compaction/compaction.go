@@ -140,7 +140,7 @@ type compactor struct {
 	taken     map[uint64]bool // like made, for the files that another compactor of the process is merging
 	excluded  *exclusions
 	refused   atomic.Bool   // see isRefused
-	newest    *action.Add   // see census
+	newest    action.Add    // see census
 	heavyTime time.Duration // that heavy groups took
 
 	began     time.Time // when txn began

@@ -1,6 +1,6 @@
 // Package compaction merges the small files of a table into larger ones, without changing its rows.
 //
-//	index ── outlines ──► census ── plan ──► groups ── whole adds ──► merge or sort ──► new files ──► commit
+//	index ── columns ──► census ── plan ──► groups ── whole adds ──► merge or sort ──► new files ──► commit
 //
 // Programs call it as github.com/deltaskip/deltaskip.Table.Compact.
 //

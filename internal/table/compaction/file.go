@@ -1,14 +1,14 @@
 package compaction
 
 import (
-	"cmp"
+	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -40,10 +40,15 @@ var noDetails = &details{}
 
 // fileOf returns a file without its Ref and its partition. It keeps no memory of the add.
 func (c *compactor) fileOf(add *action.Add) file {
+	return c.fileWith(add, storedadds.RecordsIn([]byte(add.Stats)))
+}
+
+// fileWith is like fileOf, for an add without statistics. records may be [storedadds.Unknown].
+func (c *compactor) fileWith(add *action.Add, records int64) file {
 	f := file{size: add.Size, modified: add.ModificationTime, deleted: deletedRows(add), details: noDetails}
 	f.marked = add.DeletionVector != nil
 	f.small = c.isSmall(add)
-	f.records, _ = colstats.Statistics(add.Stats).NumRecords()
+	f.records = max(records, 0)
 	if s, sorted := spanOf(add, c.order); sorted {
 		f.sorted = true
 		f.details = &details{span: s}
@@ -115,12 +120,19 @@ func isLarge(f *file) bool { return f.large }
 // sortByAge sorts files of the same age by their paths if the census has kept these, and else leaves their order.
 func sortByAge(files []*file) {
 	hasPaths := !slices.ContainsFunc(files, func(f *file) bool { return f.path == "" })
-	slices.SortStableFunc(files, func(a, b *file) int {
-		if a.modified == b.modified && hasPaths {
-			return strings.Compare(a.path, b.path)
+	keys := &keyList{offsets: make([]int, 1, len(files)+1), data: make([]byte, 0, 8*len(files))}
+	for _, f := range files {
+		const signBit = 1 << 63 // flipping it makes the bytes of numbers sort as the numbers do
+		keys.data = binary.BigEndian.AppendUint64(keys.data, uint64(f.modified)^signBit)
+		if hasPaths {
+			keys.data = append(keys.data, f.path...)
 		}
-		return cmp.Compare(a.modified, b.modified)
-	})
+		keys.offsets = append(keys.offsets, len(keys.data))
+	}
+	unsorted := slices.Clone(files)
+	for i, file := range new(radixSorter).sort(keys) {
+		files[i] = unsorted[file]
+	}
 }
 
 // partitionKey returns the same key for a file that lacks a partition value as for one that has NULL.
@@ -129,12 +141,8 @@ func (c *compactor) partitionKey(add *action.Add) string {
 }
 
 // hasOddPartition reports whether a file has no partition values, has a key that is no partition column's, or lacks the
-// value of a NOT NULL column. The committer would reject its copy, which must not stop the work on other files. A purge
-// can't skip a file, so it fails.
+// value of a NOT NULL column. The committer would reject its copy, which must not stop the work on other files.
 func (c *compactor) hasOddPartition(add *action.Add) bool {
-	if c.o.Purge && deletedRows(add) > 0 {
-		return false
-	}
 	values := datacolumn.WithNulls(c.schema, add.PartitionValues)
 	violates := func(name string) bool {
 		column, err := c.schema.Lookup(name)

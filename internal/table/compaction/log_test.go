@@ -235,13 +235,12 @@ func (c *compactor) planOf(adds ...*action.Add) []*group {
 	c.excluded = &exclusions{}
 	c.mostFiles = commitFiles(nil)
 	c.census = &census{limit: censusBytes(nil)}
-	u := &update{compactor: c}
-	u.Reset()
+	if err := fileindex.Whole(adds).Follow(context.Background(), &c.census.cursor, c.newUpdate()); err != nil {
+		panic(err)
+	}
 	byFile := map[uint64]*action.Add{}
 	for _, add := range adds {
-		ref := fileindex.RefOf(add)
-		byFile[ref.File] = add
-		u.Add(add, ref)
+		byFile[fileindex.FileHash(add)] = add
 	}
 	groups := c.choose(nil)
 	for _, g := range groups {

@@ -100,8 +100,11 @@ func (c *compactor) isSmall(f *action.Add) bool {
 	if target := f.Tags[fullTag]; target != nil && len(c.sortedBy) > 0 {
 		size = max(size, bytesOf(*target))
 	}
-	return size < c.o.TargetBytes/4*3
+	return size < c.smallBytes()
 }
+
+// smallBytes returns the size from which on no file is small.
+func (c *compactor) smallBytes() int64 { return c.o.TargetBytes / 4 * 3 }
 
 // fullTag marks a clustered file that was closed as full, but compressed much better than its writer had estimated.
 // Sorting it again would give the same file, so it counts as having the target size of that time: the tag's value.

@@ -28,7 +28,7 @@ const probedAtOnce = 4
 // Stores have no common error for an archived file, or for throttling. So a file is to blame only if the store still
 // serves some file, and if no failed read succeeds on a retry.
 func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
-	if !c.isServed(ctx, c.newest) && !c.isServed(ctx, g.sources[0]) {
+	if !c.isServed(ctx, &c.newest) && !c.isServed(ctx, g.sources[0]) {
 		return false
 	}
 	var probes []probe

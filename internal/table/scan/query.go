@@ -13,12 +13,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/base/errtext"
 	"github.com/deltaskip/deltaskip/internal/base/zeroed"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/engine/keys"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -59,6 +61,8 @@ type Version struct {
 	lookups *lookup.Queue                                                  // see [Shared]; may be nil
 	// parts visits the result of Files, without holding all of it; may be nil.
 	parts func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error
+	// sift passes the result of Files through a sieve; may be nil.
+	sift func(ctx context.Context, reads []conflict.Read, sieve fileindex.Sieve) error
 }
 
 // eachPart visits the files in which a predicate may be TRUE.

@@ -3,7 +3,9 @@ package scan
 import (
 	"context"
 
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -34,6 +36,9 @@ func Shared(s *live.State, v live.Version) Version {
 	shared.parts = func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error {
 		return s.EachPart(ctx, v, where, visit)
 	}
+	shared.sift = func(ctx context.Context, reads []conflict.Read, sieve fileindex.Sieve) error {
+		return s.Sift(ctx, v, reads, sieve)
+	}
 	return shared
 }
 
@@ -49,6 +54,9 @@ func AtSnapshot(s *live.State, snapshot *deltalog.Snapshot) Version {
 	}
 	v.parts = func(ctx context.Context, where predicate.Expr, visit live.PartVisitor) error {
 		return s.EachPartIn(ctx, snapshot, env, where, visit)
+	}
+	v.sift = func(ctx context.Context, reads []conflict.Read, sieve fileindex.Sieve) error {
+		return s.SiftIn(ctx, snapshot, env, reads, sieve)
 	}
 	return v
 }

@@ -52,6 +52,7 @@ func (p *plan) loggedMatches(f File) (n int64, known bool) {
 	}
 	n, known = colstats.Statistics(f.Stats).NumRecords()
 	if f.DeletionVector != nil {
+		known = known && f.DeletionVector.Cardinality >= 0
 		n -= f.DeletionVector.Cardinality
 	}
 	if !known || n < 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
@@ -17,7 +18,7 @@ var snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, d
 
 var actionRoutes = []route{
 	{name: "Adds", run: readAdds, chunks: (*table).addChunks},
-	{name: "BriefAdds", run: readBriefAdds, chunks: (*table).briefAddChunks},
+	{name: "Columns", run: readColumns, chunks: (*table).columnChunks},
 	{name: "BriefRemoves", run: readBriefRemoves, chunks: (*table).briefRemoveChunks, tombstones: true},
 }
 
@@ -32,13 +33,15 @@ func readAdds(s *selection) {
 	}
 }
 
-// readBriefAdds and readBriefRemoves read what a vacuum reads.
-func readBriefAdds(s *selection) {
-	for add, err := range snapshotOps.BriefAdds(s.snapshot, s.ctx) {
+// readColumns and readBriefRemoves read what a vacuum reads.
+func readColumns(s *selection) {
+	for c, err := range snapshotOps.Columns(s.snapshot, s.ctx, storedadds.Identity|storedadds.Size) {
 		s.succeed(err)
-		file := s.takePath(add.Path)
-		if add.Size != s.size(file) || (add.DeletionVector != nil) != s.hasVector(file) {
-			s.t.Fatalf("file %d is wrong: %s", file, appendLine(nil, add))
+		for i, path := range c.Paths {
+			file := s.takePath(path)
+			if c.Sizes[i] != s.size(file) || (c.Vectors.At(i) != nil) != s.hasVector(file) {
+				s.t.Fatalf("file %d has %d bytes and the vector %v", file, c.Sizes[i], c.Vectors.At(i))
+			}
 		}
 	}
 }
@@ -90,7 +93,7 @@ func (tb *table) addChunks(g *rowGroup) []*chunk {
 	return g.under(leaves...)
 }
 
-func (tb *table) briefAddChunks(g *rowGroup) []*chunk {
+func (tb *table) columnChunks(g *rowGroup) []*chunk {
 	if !g.hasAdds() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"strings"
@@ -17,7 +18,10 @@ type VisibleWriter struct {
 
 // Write implements [io.Writer].
 func (v *VisibleWriter) Write(p []byte) (int, error) {
-	text := append(v.cut, p...)
+	text := p
+	if v.cut != nil {
+		text = append(v.cut, p...)
+	}
 	v.cut = nil
 	if harmless(text) {
 		if _, err := v.Writer.Write(text); err != nil {
@@ -45,14 +49,31 @@ func (v *VisibleWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// harmless reports whether a text is ASCII without control characters, as most texts are.
+// harmless reports whether a text is ASCII without control characters, apart from new lines and tabs. Most texts are.
 func harmless(text []byte) bool {
-	for _, b := range text {
-		if b < ' ' && b != '\n' && b != '\t' || b >= 0x7f {
+	for text = text[printablePrefix(text):]; len(text) > 0; text = text[printablePrefix(text):] {
+		if text[0] != '\n' && text[0] != '\t' {
 			return false
 		}
+		text = text[1:]
 	}
 	return true
+}
+
+// printablePrefix returns how many of the first bytes of a text are ASCII, and no control characters.
+func printablePrefix(text []byte) (n int) {
+	const eachByte = 0x0101010101010101
+	for ; n+8 <= len(text); n += 8 {
+		// A byte below the space borrows, and one from DEL on has its high bit set before or after the addition.
+		word := binary.LittleEndian.Uint64(text[n:])
+		if (word|(word-' '*eachByte)|(word+eachByte))&(0x80*eachByte) != 0 {
+			break
+		}
+	}
+	for n < len(text) && text[n] >= ' ' && text[n] < 0x7f {
+		n++
+	}
+	return n
 }
 
 // Hidden reports whether a character changes how a terminal shows others: control characters, and those that reverse
@@ -63,6 +84,9 @@ func Hidden(r rune) bool {
 
 // OnOneLine replaces line breaks by spaces, so that text from a log can't add lines of its own.
 func OnOneLine(text string) string {
+	if printablePrefix([]byte(text)) == len(text) {
+		return text
+	}
 	return strings.Map(func(r rune) rune {
 		switch r {
 		case '\n', '\r', '\t', '\v', '\f', '\u0085', '\u2028', '\u2029':
