@@ -8,7 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -39,23 +39,14 @@ func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err err
 //
 // Deprecated: Use [Checkpoint.Adds], or [Checkpoint.Batches] to read only some columns.
 func (c *Checkpoint) BriefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		add := &action.Add{DataChange: true}
-		var line []byte
-		for files, err := range c.columns(ctx, seen, storedadds.Identity|storedadds.Size) {
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			for i := range files.Len {
-				files.Fill(add, i)
-				line = action.Append(line[:0], add)
-				if !yield(line, nil) {
-					return
-				}
-			}
+	brief := c.filesWithout(func(n *leaf.Node) bool {
+		switch n.Name {
+		case "path", "size", "deletionVector":
+			return false
 		}
-	}
+		return n.Parent.Name == "add" && n.Parent.Parent != nil && n.Parent.Parent.Parent == nil
+	})
+	return c.lines(ctx, brief, []string{"add"}, seen)
 }
 
 // ParsedRemoves yields the tombstones that [Checkpoint.Removes] yields, as actions.

@@ -13,12 +13,15 @@ package checkpoint
 //	partitions    typed values, or the map, of all adds         read_piece.go, read_partition.go, read_map.go
 //	columns       one demand after another, while few are left  read_piece.go, read_late.go
 //	texts         add.stats of the adds without a struct        read_stats.go
-//	materialize   paths, files or adds, for Seen and the caller read_materialize.go
+//	materialize   paths for Seen, and the caller's fields       read_materialize.go, read_fields.go
 //
 // The steps up to the columns read consecutive rows as Arrow arrays (read_strip.go). The last two use a seeker
 // (fetch_seeker.go). It decodes each column in runs of some thousand rows, and keeps only the entries of the survivors.
 // If these are few, it "picks" them instead: it copies single values out of the pages. The workers then make the values
 // that the caller gets. Before the last step, a piece with many survivors is split (read_split.go).
+//
+// A caller names its fields by a mask, and gets them as columns with each batch (package storedadds). The last step
+// reads only their leaves (fetch_plan_fields.go), so a sum of sizes or rows reads no path, unless Seen needs it.
 //
 // For remote files the steps form a pipeline (read_remote.go). Each has a fetcher, which requests the pages of many
 // pieces at once (fetch_remote.go). Responses are blocks with a reference count (package ahead). The fetcher retains
@@ -52,7 +55,7 @@ package checkpoint
 //
 //   - Batches reuse the arrays of finished batches. Otherwise page faults and garbage collection take a third of a
 //     scan.
-//   - Listed files share their maps, and small blocks of memory for paths and row ids (lines_arena.go).
+//   - Columns of fields share their maps, and small blocks of memory for paths and row ids (lines_arena.go).
 //   - Partition values keep their dictionary, and null counts that the footer shows to be constant aren't read.
 //   - IS NULL reads no bounds if the footer shows that none is missing (read_nulls.go).
 //   - A piece ends with a page, so that workers share a single huge row group without decoding a page twice.

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -101,6 +102,9 @@ func readDamaged(t *testing.T, name string, data []byte) {
 			if err != nil {
 				known(err)
 			}
+		}
+		for _, fields := range []storedadds.Fields{storedadds.Size, storedadds.Rows, storedadds.Whole - 1} {
+			_, _ = storedadds.Sum(replayOps.Columns(c, ctx, seen, fields)) // an error is fine, as long as it returns
 		}
 		for _, lines := range []iter.Seq2[[]byte, error]{c.Actions(ctx), c.Adds(ctx, seen), c.Removes(ctx, seen)} {
 			for _, err := range lines {

@@ -160,7 +160,7 @@ func (s *seeker) readRecords(records []int64, rows []int64) error {
 func (s *seeker) readVectors(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
 	cardinality := s.leaf("deletionVector", "cardinality")
 	if cardinality != nil && fields.Has(storedadds.Deleted) {
-		c.Deleted = make([]int64, c.Len)
+		c.Deleted = c.NewNumbers(0)
 	}
 	if !fields.Has(storedadds.Vector) {
 		return cardinality.readNumbers(c.Deleted, rows)

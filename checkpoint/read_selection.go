@@ -127,6 +127,14 @@ func (p places) rows(dst []int64, adds []int) []int64 {
 		}
 		return dst[:len(dst)+len(adds)]
 	}
+	if len(adds) == bitset.Count(p.marked) {
+		for w, word := range p.marked {
+			for ; word != 0; word &= word - 1 {
+				dst = append(dst, p.from+int64(64*w+bits.TrailingZeros64(word)))
+			}
+		}
+		return dst
+	}
 	w, word := -1, uint64(0)
 	next := 0 // the add that the lowest bit of word marks
 	for _, add := range adds {

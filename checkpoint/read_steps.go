@@ -186,7 +186,9 @@ func (c *Checkpoint) tryRows(ctx context.Context, p *piece, step rowStep, mode f
 		}
 		r = newSeeker(plan)
 		defer r.close()
-		if err := r.open(p.file(), chunks, rows, p.picks(total), c.o); err != nil {
+		o := c.o
+		o.Allocator = &leaf.Allocators{Allocator: c.o.Allocator, Reused: p.scan.memory}
+		if err := r.open(p.file(), chunks, rows, p.picks(total), o); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,6 +131,8 @@ func TestSurvivorsHaveTheFieldsOfTheirLines(t *testing.T) {
 				checkFields(t, c, sql, nil)
 				checkFields(t, c, sql, everyThird)
 			}
+			checkTotals(t, c, nil)
+			checkTotals(t, opened(t, newRemoteStore(store)), everyThird)
 		})
 	}
 }
@@ -144,6 +147,72 @@ func checkFields(t *testing.T, c *checkpoint.Checkpoint, sql string, seen checkp
 	files := appendFiles(nil, storedadds.FromAdds(adds, storedadds.ReaderFields))
 	if got := listedFiles(t, c, p, seen); !reflect.DeepEqual(got, files) {
 		t.Errorf("%s: %d files differ from the %d lines", sql, len(got), len(files))
+	}
+}
+
+// checkTotals compares the sums of columns with those of whole adds.
+func checkTotals(t *testing.T, c *checkpoint.Checkpoint, seen checkpoint.Seen) {
+	t.Helper()
+	var adds []*action.Add
+	for line, err := range c.Adds(t.Context(), seen) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		adds = append(adds, parsedAdd(t, line))
+	}
+	for _, fields := range []storedadds.Fields{storedadds.Size, storedadds.Records, storedadds.Rows | storedadds.Size} {
+		var want storedadds.Totals
+		want.Add(storedadds.FromAdds(adds, fields))
+		if got, err := storedadds.Sum(replayOps.Columns(c, t.Context(), seen, fields)); err != nil || got != want {
+			t.Errorf("fields %b: got %+v, want %+v: %v", fields, got, want, err)
+		}
+	}
+}
+
+func TestColumnsTakeRecordsFromTheStructOrElseFromTheText(t *testing.T) {
+	kinds := []string{ // two in each row group
+		`"size":1,"stats":"unread","stats_parsed":{"numRecords":10}`,
+		tombstone,
+		`"size":2,"stats":"{\"numRecords\":20}"`,
+		`"size":3,"stats_parsed":{"numRecords":30}`,
+		`"size":4`,
+		`"size":5,"stats_parsed":{"numRecords":-5}`,
+	}
+	want := []int64{10, 20, 30, storedadds.Unknown, storedadds.Unknown}
+	long, text := arrow.PrimitiveTypes.Int64, arrow.BinaryTypes.String
+	for _, size := range []arrow.DataType{long, arrow.PrimitiveTypes.Int32} { // the second takes the way through JSON
+		add := group("path", text, "size", size, "stats", text, "stats_parsed", group("numRecords", long))
+		store := byArrow(t, storeOfKinds(t, add, kinds), 2)
+		for _, c := range []*checkpoint.Checkpoint{opened(t, store), opened(t, newRemoteStore(store))} {
+			var got []int64
+			for columns, err := range replayOps.Columns(c, t.Context(), nil, storedadds.Size|storedadds.Rows) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = append(got, columns.Records...)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("sizes of type %v: got %d, want %d", size, got, want)
+			}
+		}
+	}
+}
+
+// A checkpoint keeps the totals of a pass. They must include the adds that a later commit has replaced.
+func TestTotalsAreTheSameAfterAnyPass(t *testing.T) {
+	for _, size := range []arrow.DataType{arrow.PrimitiveTypes.Int64, arrow.PrimitiveTypes.Int32} {
+		store := byArrow(t, variedTable(t, rand.New(rand.NewPCG(1, 2)), 300, size), 100)
+		want, err := replayOps.Totals(opened(t, store), t.Context())
+		if err != nil || want.Files == 0 {
+			t.Fatal(want, err)
+		}
+		c := opened(t, store)
+		if _, err := storedadds.Sum(replayOps.Columns(c, t.Context(), everyThird, storedadds.Size)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := replayOps.Totals(c, t.Context()); err != nil || got != want {
+			t.Errorf("sizes of type %v: got %+v, want %+v: %v", size, got, want, err)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/base/freelist"
 )
 
 // Unknown stands for a number of rows that the log lacks, or that is negative.
@@ -32,6 +33,36 @@ type Columns struct {
 	Providers                  Sparse[*string]
 
 	Adds []*action.Add // an add is nil if it has to be read from its line
+
+	buffers []*[]int64 // of the numbers
+}
+
+// numberBuffers saves a scan of numbers from spending a third of its time on page faults and garbage collection.
+var numberBuffers freelist.Pool[[]int64]
+
+// NewNumbers returns a column in which each file has the given value.
+func (c *Columns) NewNumbers(value int64) []int64 {
+	buffer := numberBuffers.Get()
+	if cap(*buffer) < c.Len || *buffer == nil {
+		*buffer = make([]int64, c.Len)
+	}
+	c.buffers = append(c.buffers, buffer)
+	numbers := (*buffer)[:c.Len]
+	if c.Len > 0 {
+		numbers[0] = value
+	}
+	for n := 1; n < c.Len; n *= 2 {
+		copy(numbers[n:], numbers[:n])
+	}
+	return numbers
+}
+
+// Recycle empties the columns, and lets others reuse the memory of their numbers. Calling it is optional.
+func (c *Columns) Recycle() {
+	for _, buffer := range c.buffers {
+		numberBuffers.PutWeak(buffer)
+	}
+	*c = Columns{}
 }
 
 // A Stream yields the columns of files in log order. Iteration stops at the first error.
@@ -122,6 +153,7 @@ func (c *Columns) Keep(files []int) {
 		CommitVersions: Take(c.CommitVersions, files),
 		Providers:      Take(c.Providers, files),
 		Adds:           Take(c.Adds, files),
+		buffers:        c.buffers,
 	}
 }
 

@@ -50,24 +50,23 @@ func FromLines(lines [][]byte, marked []uint64, f Fields) (c *Columns, invalid i
 
 // NewColumns returns the columns of n files whose fields are all missing.
 func NewColumns(n int, f Fields) *Columns {
-	c := &Columns{
-		Len:      n,
-		Paths:    column[string](n, f&Path),
-		Sizes:    column[int64](n, f&Size),
-		Modified: column[int64](n, f&Modified),
-		Adds:     column[*action.Add](n, f&Whole),
+	c := &Columns{Len: n}
+	if f.Has(Path) {
+		c.Paths = make([]string, n)
+	}
+	if f.Has(Size) {
+		c.Sizes = c.NewNumbers(0)
+	}
+	if f.Has(Modified) {
+		c.Modified = c.NewNumbers(0)
 	}
 	if f.Has(Records | TypedRecords) {
-		c.Records = slices.Repeat([]int64{Unknown}, n)
+		c.Records = c.NewNumbers(Unknown)
+	}
+	if f.Has(Whole) {
+		c.Adds = make([]*action.Add, n)
 	}
 	return c
-}
-
-func column[T any](n int, field Fields) []T {
-	if field == 0 {
-		return nil
-	}
-	return make([]T, n)
 }
 
 // Set copies the fields for which the columns were made from an add.

@@ -32,6 +32,7 @@ func Sum(files Stream) (t Totals, _ error) {
 			return Totals{}, err
 		}
 		t.Add(c)
+		c.Recycle()
 	}
 	return t, nil
 }

@@ -3,6 +3,7 @@ package fileindex
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -28,6 +29,9 @@ func (b *Batch) Verdict(i int) vectorized.Verdict {
 	}
 	return b.result.Verdict(b.Row(i))
 }
+
+// MatchesAll reports whether the verdict on each file is All.
+func (b *Batch) MatchesAll() bool { return b.result == nil || slices.Equal(b.result.All, b.result.May) }
 
 // EachBatch is like [Scan], but visits only some fields of the files, as columns. A nil program keeps all files, and
 // o.Prune is ignored. Only the columns of a batch stay valid after its visit. An error of visit is returned as it is.

@@ -43,7 +43,7 @@ type Follower interface {
 	// NeedsRecords reports whether to read the statistics of a file whose columns lack the number of rows.
 	NeedsRecords(c *storedadds.Columns, i int) bool
 	// Add adds a file of some columns with the [ListedFields]. Any earlier add with the same [FileHash] was removed
-	// before.
+	// before. The follower may keep values, but not the columns.
 	Add(c *storedadds.Columns, i int, ref Ref)
 }
 

@@ -122,6 +122,7 @@ func (f *following) tell(ctx context.Context, all batches, add func(b *Batch, i,
 			}
 		}
 		first += b.Facts.Len()
+		b.Recycle()
 		return nil
 	})
 }

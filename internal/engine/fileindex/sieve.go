@@ -17,7 +17,8 @@ type Sieve struct {
 	// Reset is called before the first batch. It is called again if the selection starts over, because the checkpoint
 	// has turned out to be damaged.
 	Reset func()
-	// Settle returns the files of a batch whose whole adds are needed, in ascending order.
+	// Settle returns the files of a batch whose whole adds are needed, in ascending order. It must not keep the
+	// columns.
 	Settle func(*Batch) (unsettled []int, err error)
 	// Visit gets these adds in log order, in parts of about [PartFiles]. It may keep and change them.
 	Visit func(part []Match) error
@@ -60,6 +61,7 @@ func (s *sifting) note(err error) error {
 }
 
 func (s *sifting) take(ctx context.Context, b *Batch) error {
+	defer b.Recycle()
 	files, err := s.sieve.Settle(b)
 	if err != nil || len(files) == 0 {
 		return s.note(err)

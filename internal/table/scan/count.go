@@ -63,6 +63,12 @@ func (p *plan) countLogged(ctx context.Context) (n int64, err error) {
 	}
 	sieve := fileindex.Sieve{Fields: storedadds.Rows, Reset: reset}
 	sieve.Settle = func(b *fileindex.Batch) (unsettled []int, _ error) {
+		var all storedadds.Totals
+		all.Add(b.Columns)
+		if all.Rows != storedadds.Unknown && b.MatchesAll() {
+			n += all.Rows
+			return nil, nil
+		}
 		for i := range b.Len {
 			if rows := b.LiveRows(i); rows != storedadds.Unknown && b.Verdict(i) == vectorized.All {
 				n += rows
