@@ -81,13 +81,13 @@ type pathsBatch struct {
 }
 
 func byRows(b *fileindex.Batch) pathsBatch {
-	if b.Places == nil {
+	if b.Len == b.Facts.Len() {
 		return pathsBatch{facts: b.Facts, paths: b.Paths}
 	}
 	rows := pathsBatch{facts: b.Facts, paths: make([]string, b.Facts.Len()), kept: bitset.New(b.Facts.Len())}
-	for i, row := range b.Places {
-		rows.paths[row] = b.Paths[i]
-		bitset.Set(rows.kept, row)
+	for i, path := range b.Paths {
+		rows.paths[b.Row(i)] = path
+		bitset.Set(rows.kept, b.Row(i))
 	}
 	return rows
 }
