@@ -26,8 +26,8 @@ import (
 const (
 	// defaultBudget holds the paths of 170,000 files. A larger budget is no faster, because it misses the caches.
 	defaultBudget = 16 << 20
-	// indexBytes is what a record takes in Sorter.starts and Sorter.keys.
-	indexBytes = 4 + 16
+	// indexBytes is what a record takes in Sorter.starts, and in the order and the ranks of a sort.
+	indexBytes = 4 + 4 + 8
 	// A header has the lengths of a key and its value. The key and the value follow it.
 	headerBytes = 4 + 4
 
@@ -40,9 +40,8 @@ const (
 type Sorter struct {
 	Budget int // approximate bytes of memory, below 2 GiB; 0 means 16 MiB
 
-	records []byte   // that are in no run yet
-	starts  []int32  // of the records
-	keys    []string // of the records, while they are sorted; they point into records
+	records []byte  // that are in no run yet
+	starts  []int32 // of the records
 
 	file *tempfile.File // nil until the budget is exceeded
 	out  *bufio.Writer  // to the file
@@ -87,21 +86,17 @@ func (s *Sorter) recordAt(start int32) record {
 
 // sortStarts puts the starts of the records in memory into their order.
 func (s *Sorter) sortStarts() {
-	s.keys = slices.Grow(s.keys, len(s.starts))
-	for _, start := range s.starts {
-		key := s.recordAt(start).key()
-		s.keys = append(s.keys, unsafe.String(unsafe.SliceData(key), len(key)))
+	order, ranks := radix.RankTexts(len(s.starts), func(i int32) string {
+		key := record(s.records[s.starts[i]:]).key()
+		return unsafe.String(unsafe.SliceData(key), len(key)) // nothing changes the records during the sort
+	})
+	for at, i := range order {
+		order[at] = s.starts[i]
 	}
-	radix.SortTexts(s.keys, s.starts)
-	for first, end := 0, 0; first < len(s.keys); first = end {
-		end = first + 1
-		for end < len(s.keys) && s.keys[end] == s.keys[first] {
-			end++
-		}
-		slices.Sort(s.starts[first:end]) // equal keys get back the order in which they were added
+	copy(s.starts, order)
+	for end := len(ranks); end > 0; end = int(ranks[end-1]) {
+		slices.Sort(s.starts[ranks[end-1]:end]) // equal keys get back the order in which they were added
 	}
-	clear(s.keys) // the next run overwrites their bytes
-	s.keys = s.keys[:0]
 }
 
 // writeRun moves the records in memory to the file.
