@@ -13,6 +13,6 @@
 // Invariants:
 //  1. While a column is measured, it takes memory for two bounds per file. One pass over the log measures as many
 //     columns as fit Options.MaxBytes. A larger column is sampled, and then read in up to 16 windows of its values.
-//     So beyond that memory, a file takes at most 6 bytes. The windows change no result.
+//     So beyond that memory, a file takes at most 8 bytes. The windows change no result.
 //  2. Depth and points are exact for every type: no bound is converted to a float. Widths are estimates.
 package clustering
