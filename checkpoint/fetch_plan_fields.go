@@ -26,6 +26,7 @@ var fieldsByName = map[string]storedadds.Fields{
 func (k planKey) chooseFields(add *leaf.Node) *leaf.Node {
 	root := k.onlyFields(add)
 	if rowReaderOf(root).isTyped() {
+		k.separateCardinality(root)
 		return root
 	}
 	k.fields |= storedadds.Path // the parser of actions needs it
@@ -33,6 +34,18 @@ func (k planKey) chooseFields(add *leaf.Node) *leaf.Node {
 		k.fields |= storedadds.Vector
 	}
 	return k.onlyFields(add)
+}
+
+// separateCardinality makes that leaf of the deletion vector a field of its own if the mode has [storedadds.Deleted].
+// It can then be read for all adds, and the rest of the vector for only the chosen ones.
+func (k planKey) separateCardinality(add *leaf.Node) {
+	vector := add.Child("deletionVector")
+	cardinality := vector.Child("cardinality")
+	if cardinality == nil || !k.fields.Has(storedadds.Deleted) {
+		return
+	}
+	vector.Children = slices.DeleteFunc(vector.Children, func(n *leaf.Node) bool { return n == cardinality })
+	add.Children = append(add.Children, cardinality)
 }
 
 // onlyFields returns an add with the leaves that the mode needs, apart from those that no add of the row group has.

@@ -48,7 +48,7 @@ func takeBits(bitmap []uint64, positions []int) []uint64 {
 	return taken
 }
 
-// numbers has the longest result of firstNumbers so far. A list of all adds of a batch takes as much memory as a column.
+// numbers has the longest result of firstNumbers so far. Making such a list costs as much as reading a column.
 var numbers atomic.Pointer[[]int]
 
 // firstNumbers returns the numbers below n. Callers must not change them.

@@ -28,7 +28,7 @@ func (p *piece) readFields(left *survivors, r *seeker) (*storedadds.Columns, err
 func (p *piece) readByColumns(left *survivors, r *seeker, counted *storedadds.Totals) (*storedadds.Columns, error) {
 	request := p.scan.request
 	c := storedadds.NewColumns(len(left.rows), request.Fields&^storedadds.Late)
-	if err := r.readEarly(c, left.rows, request.Fields); err != nil {
+	if err := r.readEarly(c, left.rows); err != nil {
 		return nil, err
 	}
 	if p.scan.tally != nil {
@@ -38,6 +38,11 @@ func (p *piece) readByColumns(left *survivors, r *seeker, counted *storedadds.To
 		chosen := request.Choose(c)
 		c.Keep(chosen)
 		left.keep(chosen)
+	}
+	if request.Fields.Has(storedadds.Vector) {
+		if err := r.readVectors(c, left.rows); err != nil {
+			return nil, err
+		}
 	}
 	if p.scan.readsPaths() {
 		if err := p.readIdentities(c, left, r); err != nil {
@@ -96,8 +101,8 @@ func (p *piece) readIdentities(c *storedadds.Columns, left *survivors, r *seeker
 	return nil
 }
 
-// readEarly reads the fields that aren't [storedadds.Late]. Only the seeker's plan has others than the requested ones.
-func (s *seeker) readEarly(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
+// readEarly reads the fields that aren't [storedadds.Late]. The seeker's plan has only the requested ones.
+func (s *seeker) readEarly(c *storedadds.Columns, rows []int64) error {
 	if err := s.leaf("size").readNumbers(c.Sizes, rows); err != nil {
 		return err
 	}
@@ -107,8 +112,11 @@ func (s *seeker) readEarly(c *storedadds.Columns, rows []int64, fields storedadd
 	if err := s.readRecords(c.Records, rows); err != nil {
 		return err
 	}
-	if err := s.readVectors(c, rows, fields); err != nil {
-		return err
+	if cardinality := s.leaf("cardinality"); cardinality != nil {
+		c.Deleted = c.NewNumbers(0)
+		if err := cardinality.readNumbers(c.Deleted, rows); err != nil {
+			return err
+		}
 	}
 	if err := readSparse(s, "tags", &c.Tags, rows, (*emitter).decodeMap); err != nil {
 		return err
@@ -117,7 +125,7 @@ func (s *seeker) readEarly(c *storedadds.Columns, rows []int64, fields storedadd
 	return readSparse(s, "clusteringProvider", &c.Providers, rows, text)
 }
 
-// readLate reads the [storedadds.Late] fields apart from the path.
+// readLate reads the [storedadds.Late] fields apart from the identity.
 func (s *seeker) readLate(c *storedadds.Columns, rows []int64) error {
 	if err := readSparse(s, "partitionValues", &c.Partitions, rows, (*emitter).decodeMap); err != nil {
 		return err
@@ -156,19 +164,12 @@ func (s *seeker) readRecords(records []int64, rows []int64) error {
 	return nil
 }
 
-// readVectors reads the deletion vectors, or only their cardinalities.
-func (s *seeker) readVectors(c *storedadds.Columns, rows []int64, fields storedadds.Fields) error {
-	cardinality := s.leaf("deletionVector", "cardinality")
-	if cardinality != nil && fields.Has(storedadds.Deleted) {
-		c.Deleted = c.NewNumbers(0)
-	}
-	if !fields.Has(storedadds.Vector) {
-		return cardinality.readNumbers(c.Deleted, rows)
-	}
+// readVectors reads the deletion vectors. Their cardinalities may have been read before.
+func (s *seeker) readVectors(c *storedadds.Columns, rows []int64) error {
 	err := readSparse(s, "deletionVector", &c.Vectors, rows, (*emitter).decodeVector)
-	for i := range c.Deleted {
+	for i, deleted := range c.Deleted {
 		if vector := c.Vectors.At(i); vector != nil {
-			c.Deleted[i] = vector.Cardinality
+			vector.Cardinality = deleted
 		}
 	}
 	return err

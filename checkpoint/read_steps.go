@@ -46,7 +46,9 @@ func (s *Scan) rowSteps() []rowStep {
 	}
 	files := rowStep{
 		mode: s.lastMode(), wanted: (*piece).addsToMaterialize, read: (*piece).materialize,
-		wantsAll: func(g *groupPlan) bool { return g.scan.materializesAll() && !g.scan.decodesWhole() && !g.defersPaths },
+		wantsAll: func(g *groupPlan) bool {
+			return g.scan.materializesAll() && !g.scan.decodesWhole() && !g.defersPaths
+		},
 	}
 	return []rowStep{texts, files}
 }

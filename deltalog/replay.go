@@ -209,8 +209,9 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 			f.keys = append(f.keys, keyAt{key, at, fileActionOf(key, &line)})
 			f.hasVectors = f.hasVectors || line.Kind == colstats.AddLine && len(line.DeletionVector) > 0
 			if r.summaryChanges != nil {
+				size := storedadds.SizeIn(text)
 				f.changes = append(f.changes,
-					changingLine{commit: at.commit, kind: line.Kind, size: storedadds.SizeIn(text), dataChange: line.DataChange})
+					changingLine{commit: at.commit, kind: line.Kind, size: size, dataChange: line.DataChange})
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
 		case colstats.CommitInfoLine:

@@ -14,7 +14,7 @@ import (
 const Unknown = -1
 
 // Columns have some fields of some adds, with an element for each file. The columns of other fields are nil. Callers
-// may keep any value.
+// may keep any value, and the columns themselves unless they are recycled.
 type Columns struct {
 	Len int
 	// Places has the row of each file in its batch of facts. It is nil if the columns have all rows: use [Columns.Row].

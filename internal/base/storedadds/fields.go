@@ -25,7 +25,7 @@ const (
 	ReaderFields = Path | Size | Partition | Vector | RowIDs // what a reader of a file's rows needs
 	Identity     = Path | Vector                             // what tells a file from all others
 	Rows         = Records | Deleted                         // what [Columns.LiveRows] needs
-	Late         = Path | Partition | RowIDs                 // what [Request.Choose] doesn't get
+	Late         = Identity | Partition | RowIDs             // what [Request.Choose] doesn't get
 )
 
 // Has reports whether f has one of some fields.

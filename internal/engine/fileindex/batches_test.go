@@ -113,7 +113,8 @@ func describeMatches(matches []Match, fields storedadds.Fields) (files []string)
 // matchesByLines selects files without the reader of columns.
 func matchesByLines(t *testing.T, s *deltalog.Snapshot, p *vectorized.Program) (matches []Match) {
 	var scratch vectorized.Scratch
-	for b, err := range s.Batches(t.Context(), p.Layout(), deltalog.BatchOptions{Stats: colstats.Options{Lines: true}}) {
+	o := deltalog.BatchOptions{Stats: colstats.Options{Lines: true}}
+	for b, err := range s.Batches(t.Context(), p.Layout(), o) {
 		result := must(p.Eval(must(b, err), &scratch))
 		rows := slices.Collect(colstats.EachSet(result.May))
 		for i, line := range must(b.Lines(rows)) {
@@ -215,8 +216,11 @@ func checkSieve(t *testing.T, matches []Match, sift func(Sieve) error) {
 		unsettled = append(unsettled, part...)
 		return nil
 	}
-	if err := sift(sieve); err != nil || rows != want || !slices.Equal(describe(unsettled), describe(wantUnsettled)) {
-		t.Fatalf("%d rows, want %d: %v\n got %v\nwant %v", rows, want, err, describe(unsettled), describe(wantUnsettled))
+	if err := sift(sieve); err != nil || rows != want {
+		t.Fatalf("%d rows, want %d: %v", rows, want, err)
+	}
+	if got, want := describe(unsettled), describe(wantUnsettled); !slices.Equal(got, want) {
+		t.Fatalf("unsettled files:\n got %v\nwant %v", got, want)
 	}
 }
 

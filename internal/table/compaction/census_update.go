@@ -121,14 +121,14 @@ func (u *update) Choose(c *storedadds.Columns) (chosen []int) {
 	sorts := u.byKey || len(u.sortedBy) > 0
 	small := u.smallBytes()
 	for i, size := range c.Sizes {
-		if sorts || size < small || i == newest || c.Vectors.At(i) != nil && u.mayPurge(c.Records[i], c.Deleted.At(i)) {
+		if sorts || size < small || i == newest || c.Deleted.At(i) != 0 && u.mayPurge(c.Records[i], c.Deleted[i]) {
 			chosen = append(chosen, i)
 		}
 	}
 	return chosen
 }
 
-// mayPurge reports whether a plan may choose a large file because of its deletion vector.
+// mayPurge reports whether a plan may choose a large file because of its deleted rows.
 func (u *update) mayPurge(records, deleted int64) bool {
 	f := file{records: records, deleted: deleted}
 	return u.automatic || u.o.Purge || records == storedadds.Unknown || f.deletedShare() > maxDeleted
