@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -605,6 +606,11 @@ func TestFailingStore(t *testing.T) {
 					}
 				}
 			}
+			totals, err := storedadds.Sum(replayOps.Columns(c, t.Context(), nil, storedadds.Size|storedadds.Rows))
+			if err != nil {
+				return n, err
+			}
+			n += int(totals.Files + totals.Bytes + totals.Rows)
 			for _, lines := range []iter.Seq2[[]byte, error]{
 				c.Adds(t.Context(), nil), c.Removes(t.Context(), nil), c.Actions(t.Context()),
 			} {

@@ -18,7 +18,9 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -160,6 +162,9 @@ func checkTotals(t *testing.T, c *checkpoint.Checkpoint, seen checkpoint.Seen) {
 		}
 		adds = append(adds, parsedAdd(t, line))
 	}
+	if len(adds) == 0 {
+		t.Fatal("the checkpoint has no adds")
+	}
 	for _, fields := range []storedadds.Fields{storedadds.Size, storedadds.Records, storedadds.Rows | storedadds.Size} {
 		var want storedadds.Totals
 		want.Add(storedadds.FromAdds(adds, fields))
@@ -167,6 +172,33 @@ func checkTotals(t *testing.T, c *checkpoint.Checkpoint, seen checkpoint.Seen) {
 			t.Errorf("fields %b: got %+v, want %+v: %v", fields, got, want, err)
 		}
 	}
+}
+
+func TestTotalsOfEachShapeOfCheckpoint(t *testing.T) {
+	adds := testAdds(rand.New(rand.NewPCG(1, 2)), 100)
+	for _, o := range []checkpoint.WriteOptions{{}, {Parts: 3}, {V2: true, SidecarRows: 30}} {
+		for _, stats := range []checkpoint.StatsForm{
+			checkpoint.StatsAsJSON, checkpoint.StatsAsStruct, checkpoint.StatsAsBoth,
+		} {
+			o.Stats = stats
+			o.RowGroupRows = 20
+			c, _, store := written(t, arrowtest.Allocator(t), adds, o)
+			checkTotals(t, c, nil)
+			checkTotals(t, opened(t, newRemoteStore(store)), everyThird)
+		}
+	}
+
+	top := []byte(`{"checkpointMetadata":{"version":3}}` + "\n")
+	for _, add := range adds {
+		top = append(action.Append(top, add), '\n')
+	}
+	store := &storetest.Mem{}
+	const name = "_delta_log/00000000000000000003.checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json"
+	if err := store.Put(t.Context(), name, top); err != nil {
+		t.Fatal(err)
+	}
+	checkTotals(t, opened(t, store), nil)
+	checkTotals(t, opened(t, store), everyThird)
 }
 
 func TestColumnsTakeRecordsFromTheStructOrElseFromTheText(t *testing.T) {
