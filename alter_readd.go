@@ -2,12 +2,14 @@ package deltaskip
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/base/filehash"
 	"github.com/deltaskip/deltaskip/internal/base/ledger"
 	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
@@ -50,21 +52,30 @@ func (t *Table) commitAgain(ctx context.Context, txn *Transaction, adds []*Add) 
 // change. So its caller looks at a new snapshot afterwards.
 type readding struct {
 	table      *Table
-	txn        Transaction // for the next commit
-	describe   func(*Transaction)
+	origin     *Transaction      // on the snapshot's version
 	checkpoint ledger.Checkpoint // the newest one that the snapshot's paths take into account
+	describe   func(*Transaction)
 
+	txn     Transaction // for the next commit
 	waiting []*Add
 	commits int
-	last    int64           // the version of the last commit
-	own     map[string]bool // the canonical paths of its files
-	changed map[string]bool // the canonical paths in the later actions of other writers
+	changed map[uint64]bool // the data files in commits after the snapshot; a collision only postpones a file
+
+	// The files of the last commit won't come again. Leaving them out keeps changed from growing with the table.
+	lastVersion int64
+	lastPaths   map[string]bool
 }
 
 // newReadding prepares for a snapshot of the version that txn has read. describe sets the operation of each commit.
 func (t *Table) newReadding(txn *Transaction, s *deltalog.Snapshot, describe func(*Transaction)) *readding {
-	checkpoint := ledger.BasisOf(s.Head()).Checkpoint.UpTo(s.Version)
-	return &readding{table: t, txn: *txn, describe: describe, checkpoint: checkpoint, changed: map[string]bool{}}
+	return &readding{
+		table:      t,
+		origin:     txn,
+		checkpoint: ledger.BasisOf(s.Head()).Checkpoint.UpTo(s.Version),
+		describe:   describe,
+		txn:        *txn,
+		changed:    map[uint64]bool{},
+	}
 }
 
 // addAll commits files as soon as they fill a commit. The last ones keep waiting.
@@ -92,7 +103,7 @@ func (r *readding) flush(ctx context.Context) error {
 				return err
 			}
 		}
-		r.waiting = slices.DeleteFunc(r.waiting, func(a *Add) bool { return r.changed[action.CanonicalPath(a.Path)] })
+		r.waiting = slices.DeleteFunc(r.waiting, func(a *Add) bool { return r.changed[dataFileOf(a.Path)] })
 		if len(r.waiting) == 0 {
 			break
 		}
@@ -102,10 +113,10 @@ func (r *readding) flush(ctx context.Context) error {
 			return err
 		}
 		r.commits++
-		r.last = committed.Version
-		r.own = make(map[string]bool, len(adds))
+		r.lastVersion = committed.Version
+		r.lastPaths = make(map[string]bool, len(adds))
 		for _, a := range adds {
-			r.own[action.CanonicalPath(a.Path)] = true
+			r.lastPaths[a.Path] = true
 		}
 		r.waiting = slices.Clone(r.waiting[len(adds):])
 	}
@@ -127,8 +138,16 @@ func (r *readding) catchUp(ctx context.Context) error {
 	if !sameTable || respelling != ledger.NoCheckpoint {
 		return errBeginAgain
 	}
-	if err := r.noteChanges(ctx, r.txn.ReadVersion+1, next.ReadVersion); err != nil {
+	// A newer checkpoint ends the record of stray removes for later transactions, and may lack their files.
+	err = transactionOps.CheckReuse(r.origin, ctx, r.waiting)
+	if errors.Is(err, conflict.ErrCleanedUp) {
+		return errBeginAgain
+	}
+	if err != nil {
 		return err
+	}
+	if err := r.noteChanges(ctx, r.txn.ReadVersion+1, next.ReadVersion); err != nil {
+		return errtext.Errorf("deltaskip: reading the commits after version %d: %w", r.txn.ReadVersion, err)
 	}
 	r.txn = *next
 	return nil
@@ -137,7 +156,7 @@ func (r *readding) catchUp(ctx context.Context) error {
 // commitsAhead is how many commits of other writers are downloaded at once.
 const commitsAhead = 16
 
-// noteChanges notes the files that other writers have added or removed in some versions.
+// noteChanges notes the files that were added or removed in some versions.
 func (r *readding) noteChanges(ctx context.Context, first, last int64) error {
 	var versions []int64
 	for v := first; v <= last; v++ {
@@ -148,17 +167,18 @@ func (r *readding) noteChanges(ctx context.Context, first, last int64) error {
 			return err
 		}
 		for _, remove := range c.Removes {
-			r.changed[action.CanonicalPath(remove.Path)] = true
+			r.changed[dataFileOf(remove.Path)] = true
 		}
 		for add, err := range c.Adds() {
 			if err != nil {
 				return err
 			}
-			// Other transactions may share the version of the last commit.
-			if path := action.CanonicalPath(add.Path); c.Version != r.last || !r.own[path] {
-				r.changed[path] = true
+			if c.Version != r.lastVersion || !r.lastPaths[add.Path] { // other transactions may share the version
+				r.changed[dataFileOf(add.Path)] = true
 			}
 		}
 	}
 	return nil
 }
+
+func dataFileOf(path string) uint64 { return filehash.DataFile([]byte(path)) }

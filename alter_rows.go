@@ -206,7 +206,11 @@ func (t *Table) supportRowTracking(ctx context.Context, txn *Transaction) error 
 func (t *Table) numberFiles(ctx context.Context, txn *Transaction, s *deltalog.Snapshot) error {
 	unnumbered := func(yield func(*Add, error) bool) {
 		for add, err := range s.Adds(ctx) {
-			if (err != nil || add.BaseRowID == nil) && !yield(add, err) {
+			if err != nil {
+				yield(nil, errtext.Errorf("deltaskip: turning on row tracking: %w", err))
+				return
+			}
+			if add.BaseRowID == nil && !yield(add, nil) {
 				return
 			}
 		}

@@ -167,16 +167,15 @@ func (t *Table) commitTypes(ctx context.Context, txn *Transaction) (Committed, e
 	if err := r.addAll(ctx, rewrite.WithDoubleDigits(ctx, s, column)); err != nil {
 		return Committed{}, err
 	}
-	if r.commits == 0 {
-		addAgain(txn, r.waiting)
-		txn.ReadWholeTable = true // a file that another writer adds meanwhile may have such bounds
-		txn.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "a float becomes a double"}
-		if committed, err := t.Commit(ctx, txn); !commitsize.Exceeded(err) || len(r.waiting) == 0 {
-			return committed, err
-		}
-		if err := r.flush(ctx); err != nil {
-			return Committed{}, err
-		}
+	if r.commits > 0 { // the next attempt finds the waiting files again, and commits them with the new type
+		return Committed{}, errBeginAgain
 	}
-	return Committed{}, errBeginAgain
+	last := *txn
+	addAgain(&last, r.waiting)
+	last.ReadWholeTable = true // a file that another writer adds meanwhile may have such bounds
+	last.Isolation = &conflict.Isolation{Level: conflict.Serializable, Source: "a float becomes a double"}
+	if committed, err := t.Commit(ctx, &last); !commitsize.Exceeded(err) || len(r.waiting) == 0 {
+		return committed, err
+	}
+	return Committed{}, cmp.Or(r.flush(ctx), errBeginAgain)
 }
