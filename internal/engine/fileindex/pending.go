@@ -17,7 +17,8 @@ type Pending struct{ commits *recent }
 
 // NewPending returns an empty set of files.
 func NewPending(stats colstats.Options) *Pending {
-	return &Pending{commits: newRecent(nil, &deltalog.Parts{Version: -1}, stats)} // no line is dropped, so none is read
+	var noLog *deltalog.Log // it would only be needed to read dropped lines again
+	return &Pending{commits: newRecent(noLog, &deltalog.Parts{Version: -1}, stats)}
 }
 
 // Apply adds and removes files.

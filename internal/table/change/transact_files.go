@@ -22,7 +22,7 @@ import (
 
 // Each change in a sandbox may write a file. If each also searched all earlier files, a transaction's time would grow
 // with the square of its changes. Two things prevent that. Reads select among the new files by their statistics, as
-// among any others. And where statistics can't tell small files apart, changes combine these files.
+// among any others. And a change first combines the small files that reads have selected, once they are many.
 
 // newFilesFor returns the new files in which rows may match some reads. The caller holds mu.
 func (s *Sandbox) newFilesFor(ctx context.Context, reads []conflict.Read) ([]File, error) {
@@ -120,26 +120,29 @@ type tier struct {
 // right: the files from which it is read stay in the store until the transaction ends.
 func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File, error) {
 	combinedBytes := min(cmp.Or(x.o.Files.FileBytes, filecache.MaxHeld), filecache.MaxHeld)
-	full := x.sandbox.fullTiers(combinedBytes / combinedFiles)
+	full := x.sandbox.takeFullTiers(combinedBytes / combinedFiles)
 	if len(full) == 0 {
 		return files, nil
 	}
-	for _, small := range full {
+	err := eachFile(ctx, maxOpenFiles, full, func(ctx context.Context, small []File) error {
 		adds, err := x.copyTogether(ctx, small)
 		if err == nil {
 			err = x.sandbox.replaceFiles(small, adds)
 		}
 		if err != nil {
 			x.discard(adds)
-			return nil, errtext.Errorf("combining the transaction's small files: %w", err)
 		}
+		return err
+	})
+	if err != nil {
+		return nil, errtext.Errorf("combining the transaction's small files: %w", err)
 	}
 	return x.begin(ctx)
 }
 
-// fullTiers returns the tiers that are worth combining, among the files that were searched since its last call. It
-// leaves out files with copies of the version's rows, which change data must tell from new rows.
-func (s *Sandbox) fullTiers(maxBytes int64) (full [][]File) {
+// takeFullTiers returns the tiers that are worth combining, among the files that were searched since its last call.
+// It leaves out files with copies of the version's rows, which change data must tell from new rows.
+func (s *Sandbox) takeFullTiers(maxBytes int64) (full [][]File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tiers := map[tier][]File{}
@@ -148,8 +151,8 @@ func (s *Sandbox) fullTiers(maxBytes int64) (full [][]File) {
 		if f.Add == nil || !s.hasNewRows[path] || f.Size > maxBytes {
 			continue
 		}
-		rows, _ := colstats.Statistics(f.Stats).NumRecords() // the writer always counts them
-		t := tier{partition: live.PartitionKey(f.PartitionValues), magnitude: bits.Len64(uint64(rows)) / tierBits}
+		magnitude := bits.Len64(uint64(writtenRows(f))) / tierBits
+		t := tier{partition: live.PartitionKey(f.PartitionValues), magnitude: magnitude}
 		tiers[t] = append(tiers[t], f)
 	}
 	clear(s.searched)
@@ -163,24 +166,36 @@ func (s *Sandbox) fullTiers(maxBytes int64) (full [][]File) {
 
 // copyTogether writes the live rows of some files of one partition again.
 func (x *execution) copyTogether(ctx context.Context, files []File) ([]*action.Add, error) {
-	w := x.view.Files.NewMover(ctx, x.store, x.o.Files, files[0].Add)
+	v := x.sandbox.x.view // the change's own view may have new columns, which the sandbox is going to refuse
+	w := v.Files.NewMover(ctx, x.store, x.o.Files, files[0].Add)
 	defer w.Abort()
-	o := datafile.ReadOptions{Tracking: x.view.tracksRows(), Zone: x.view.Zone}
-	for _, f := range files {
-		bytes := datacolumn.RecodingBytes(f.Add, x.view.Schema.Fields)
-		source, leave, err := enter(ctx, x.rewriting, x.view.Source, f.Add, bytes)
-		if err == nil {
-			_, err = w.CopyRows(source, f.Add, o)
-			leave()
-		}
+	copyRows := func(f File) error {
+		source, leave, err := enter(ctx, x.rewriting, v.Source, f.Add, datacolumn.RecodingBytes(f.Add, v.Schema.Fields))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Path, err)
+			return err
+		}
+		defer leave()
+		n, err := w.CopyRows(source, f.Add, datafile.ReadOptions{Tracking: v.tracksRows(), Zone: v.Zone})
+		if want := writtenRows(f) - deletedRows(f); err == nil && n != want {
+			err = fmt.Errorf("%d rows were read, and the file has %d", n, want)
+		}
+		return err
+	}
+	for _, f := range files {
+		if err := copyRows(f); err != nil {
+			return nil, errtext.Errorf("%s: %w", f.Path, err)
 		}
 	}
 	return w.Close()
 }
 
-// replaceFiles lets files with the same new rows take the place of others.
+// writtenRows returns the number of physical rows in a new file. The writer always counts them.
+func writtenRows(f File) int64 {
+	rows, _ := colstats.Statistics(f.Stats).NumRecords()
+	return rows
+}
+
+// replaceFiles replaces new files with others that have the same rows.
 func (s *Sandbox) replaceFiles(old []File, adds []*action.Add) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/deltaskip/deltaskip"
@@ -69,6 +70,34 @@ func TestLookupsOfATransactionMakeItsAppendsCombineFiles(t *testing.T) {
 	})
 	if err != nil || result.RowsInserted != 2*calls || result.FilesAdded > calls/4 {
 		t.Errorf("%+v, %v", result, err)
+	}
+}
+
+// The change that combines files may have a column that the transaction then refuses.
+func TestCombinedFilesHaveOnlyTheColumnsOfTheTable(t *testing.T) {
+	ctx := t.Context()
+	table := create(t, &storetest.Mem{}, ways["vectors"])
+	result, err := table.TransactWith(ctx, inFiles, func(tx *deltaskip.Tx) error {
+		for i := range int64(20) {
+			if err := tx.Append(ctx, batchOf(row{i, 0, 0})); err != nil {
+				return err
+			}
+		}
+		scanned(t, tx, deltaskip.Query{})
+		wider := parse(t, `[{"id":99,"k":0,"x":0,"extra":1}]`, "id", bigint, "k", bigint, "x", bigint, "extra", bigint)
+		o := deltaskip.UpsertOptions{Keys: []string{"id"}, AddColumns: true}
+		if _, err := tx.UpsertWith(ctx, o, wider); err == nil {
+			t.Error("a transaction has added a column")
+		}
+		return nil
+	})
+	if err != nil || result.RowsInserted != 20 {
+		t.Fatalf("%+v, %v", result, err)
+	}
+	for add, err := range result.Committed.Written.Adds() {
+		if err != nil || strings.Contains(add.Stats, "extra") {
+			t.Errorf("%+v, %v", add, err)
+		}
 	}
 }
 
