@@ -32,7 +32,7 @@ type encoder struct {
 	first bool // the current object has no members yet
 }
 
-// name begins a member that the protocol defines, whose name needs no escapes. All methods with a name call it.
+// name begins a member that the protocol defines, whose name needs no escapes.
 func (e *encoder) name(name string) {
 	e.separate()
 	e.dst = append(append(append(e.dst, '"'), name...), '"', ':')

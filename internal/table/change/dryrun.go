@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -77,7 +78,8 @@ func (f TriedFile) markingActions(now int64) (*action.Remove, *action.Add) {
 //	                  └── whole adds ──► Find ───────────────────────┘
 type dryRun struct {
 	*execution
-	size *live.CommitSize
+	size  *live.CommitSize
+	parts int // that were searched
 
 	mu    sync.Mutex
 	found map[action.Key]TriedFile // by Find, in the current part
@@ -95,17 +97,13 @@ func (x *execution) try(ctx context.Context) error {
 	if err := x.planFor(txn); err != nil {
 		return err
 	}
-	where, err := x.view.compile(x.work.Reads[0])
-	if err != nil {
-		return err
-	}
 	x.result.Version = txn.ReadVersion
 	d := &dryRun{execution: x, found: map[action.Key]TriedFile{}}
 	x.work.Find = d.sparing(x.work.Find)
 	return x.table.SiftFor(ctx, txn, x.work.Reads, fileindex.Sieve{
 		Fields: storedadds.ReaderFields | storedadds.Tags | storedadds.Rows,
 		Reset:  d.reset,
-		Settle: func(b *fileindex.Batch) ([]int, error) { return d.settle(ctx, where, b) },
+		Settle: func(b *fileindex.Batch) ([]int, error) { return d.settle(ctx, b) },
 		Visit:  func(part []fileindex.Match) error { return d.searchPart(ctx, part) },
 	})
 }
@@ -117,7 +115,11 @@ func (d *dryRun) reset() {
 
 // settle reports the files that a real run would remove without opening them, and returns the others. As in
 // [View.confirmAll] and [View.fileRows], only partition values prove a match, and only a plausible count is used.
-func (d *dryRun) settle(ctx context.Context, where *compiledRead, b *fileindex.Batch) (unsettled []int, _ error) {
+func (d *dryRun) settle(ctx context.Context, b *fileindex.Batch) (unsettled []int, _ error) {
+	where, err := d.view.compile(d.work.Reads[0])
+	if err != nil {
+		return nil, err
+	}
 	d.adds = slices.Grow(d.adds[:0], b.Len)[:b.Len]
 	d.files = d.files[:0]
 	for i := range b.Len {
@@ -150,6 +152,12 @@ func (d *dryRun) sparing(find finder) finder {
 
 // searchPart searches files as a real run does, and reports those that would lose rows.
 func (d *dryRun) searchPart(ctx context.Context, matches []fileindex.Match) error {
+	d.parts++
+	if d.parts == 2 { // as in a real run, a commit that is too large is refused before most files are opened
+		if err := d.checkRemoves(ctx); err != nil {
+			return err
+		}
+	}
 	part := make([]File, len(matches))
 	for i, m := range matches {
 		part[i] = File{Add: m.Add, AllMatch: m.All}
@@ -192,8 +200,12 @@ func (d *dryRun) report(ctx context.Context, files []TriedFile) error {
 		}
 	}
 	if err := d.size.Err(); err != nil {
-		return errtext.Errorf("deltaskip: %w", err)
+		return cmp.Or(d.checkRemoves(ctx), errtext.Errorf("deltaskip: %w", err)) // the first has the size of all removes
 	}
 	transactionOps.ConfirmPaths(&txn, paths...)
 	return d.table.Validate(ctx, &txn)
+}
+
+func (d *dryRun) checkRemoves(ctx context.Context) error {
+	return d.table.CheckRemoves(ctx, d.view.Txn, d.work.Reads)
 }

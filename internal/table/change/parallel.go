@@ -100,13 +100,14 @@ func eachReserved[T any](
 		lease *budget.Lease
 	}
 	g, working := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
 	do := func(t task) error {
 		defer t.lease.Release()
 		return guard.Call(func() error { return f(working, t.file) })
 	}
 	tasks := make(chan task)
+	workers := make(chan struct{}, atOnce)
 	work := func(first task) error {
+		defer func() { <-workers }()
 		for t, more := first, true; more; t, more = <-tasks {
 			if err := do(t); err != nil {
 				return err
@@ -121,11 +122,10 @@ func eachReserved[T any](
 			break
 		}
 		next := task{file, lease}
-		if g.TryGo(func() error { return work(next) }) {
-			continue
-		}
 		select {
 		case tasks <- next:
+		case workers <- struct{}{}:
+			g.Go(func() error { return work(next) })
 		case <-working.Done():
 			lease.Release()
 		}

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
 	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
@@ -53,6 +54,23 @@ func (c *CommitSize) Add(actions ...action.Action) {
 func (c *CommitSize) Err() error {
 	if err := commitsize.Check(c.bytes, c.limit); err != nil {
 		return fmt.Errorf("not committed: changing %d files takes at least %w", c.files, err)
+	}
+	return nil
+}
+
+// CheckRemoves returns the refusal of a large selection with [Need].Removes, or nil. [Versions] without a log leave it
+// to their committer.
+func (t *Table) CheckRemoves(ctx context.Context, txn *conflict.Transaction, reads []conflict.Read) error {
+	s, ok := t.versions.(*State)
+	if !ok {
+		return nil
+	}
+	program, err := s.compile(txn.Metadata, txn.Env, reads)
+	if err == nil {
+		err = s.checkRemoves(ctx, txn.ReadVersion, program)
+	}
+	if err != nil {
+		return selectionFailure(err)
 	}
 	return nil
 }
