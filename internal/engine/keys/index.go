@@ -2,7 +2,6 @@ package keys
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"math/bits"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/deltaskip/deltaskip/internal/base/radix"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -228,6 +228,7 @@ func (x *Index) join(set *Index) (matches []Match, certain bool) {
 		small, large = x, set
 	}
 	var found []uint32
+	pairs := make([]int64, 0, 4) // a row in the high half, and its key in the low one
 	for i, head := range small.heads {
 		if head-large.lowest > large.highest-large.lowest { // also if it is below lowest
 			continue
@@ -236,12 +237,16 @@ func (x *Index) join(set *Index) (matches []Match, certain bool) {
 		for _, j := range found {
 			certain = certain && small.tail(i).kind != hashedKey
 			if small == x {
-				matches = append(matches, Match{Row: int64(i), Key: int32(j)})
+				pairs = append(pairs, int64(i)<<32|int64(j))
 			} else {
-				matches = append(matches, Match{Row: int64(j), Key: int32(i)})
+				pairs = append(pairs, int64(j)<<32|int64(i))
 			}
 		}
 	}
-	slices.SortFunc(matches, func(a, b Match) int { return cmp.Compare(a.Row, b.Row) })
+	radix.SortNumbers(pairs)
+	matches = slices.Grow(matches, len(pairs))
+	for _, pair := range pairs {
+		matches = append(matches, Match{Row: pair >> 32, Key: int32(pair)})
+	}
 	return matches, certain
 }

@@ -20,7 +20,9 @@ const (
 func newTable(room int) table {
 	room = max(room, 1)
 	slots := max(minSlotsPerKey*room, maxSlotsPerKey*min(room, maxSparseSlots/maxSlotsPerKey))
-	return table{slots: make([]uint32, slots), numberMask: 1<<bits.Len(uint(room)) - 1, room: room}
+	t := table{slots: make([]uint32, slots), numberMask: 1<<bits.Len(uint(room)) - 1, room: room}
+	clear(t.slots) // a new page that is read before it is written faults twice
+	return t
 }
 
 // home returns the first slot for a hash.

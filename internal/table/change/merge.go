@@ -330,7 +330,9 @@ func (m *merge) work() Work {
 	if m.readsOldRows() || m.mayKeepRows() || updatesOnly {
 		w.Rest = m.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
-		w.Insert = func(_ context.Context, _ *View, write batchSink) error { return m.write(m.play(foundRows{}), write) }
+		w.Insert = func(_ context.Context, _ *View, write batchSink) error {
+			return m.write(m.play(foundRows{}), write)
+		}
 	}
 	if m.mayPlace() {
 		w.placer = m

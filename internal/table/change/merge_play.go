@@ -141,14 +141,37 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 		counts.inserted++
 		return append(live, newRow{s, noRow})
 	}
-	if err := m.checkNewRows(o, step, live); err != nil {
-		o.losses = append(o.losses, stepLoss{s, err})
+	replaced := &o.replaced[s]
+	replaced.counted = replaced.old != noRow
+	updates := replaced.old
+	if len(live) > 0 {
+		if err := m.checkNewRows(o, step, live); err != nil {
+			o.losses = append(o.losses, stepLoss{s, err})
+			return live
+		}
+		live, updates = m.replaceNewRows(o, s, live)
+	}
+	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
 		return live
 	}
+	if m.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
+		return live
+	}
+	counts.inserted++
+	replaced.inserts = true
+	if replaced.counted {
+		counts.updated++
+	}
+	return append(live, newRow{s, updates})
+}
+
+// replaceNewRows returns the new rows that step s leaves, and the old row whose place its own row takes, or noRow.
+func (m *merge) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRow, updates int32) {
+	step := &m.steps[s]
+	counts := &o.counts[step.member]
 	replaced := &o.replaced[s]
-	updates := replaced.old
-	replaced.counted = updates != noRow
-	live = slices.DeleteFunc(live, func(r newRow) bool {
+	updates = replaced.old
+	left = slices.DeleteFunc(live, func(r newRow) bool {
 		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
 			return false
 		}
@@ -167,16 +190,5 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 		replaced.step = min(replaced.step, r.step)
 		return true
 	})
-	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
-		return live
-	}
-	if m.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
-		return live
-	}
-	counts.inserted++
-	replaced.inserts = true
-	if replaced.counted {
-		counts.updated++
-	}
-	return append(live, newRow{s, updates})
+	return left, updates
 }
