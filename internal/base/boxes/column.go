@@ -111,20 +111,19 @@ func (b *Builder) sorted(codes []int32) *Column {
 	return &Column{texts: copies, distinct: len(order), codes: codes}
 }
 
-// columnOfNumbers is like [Builder.sorted].
+// columnOfNumbers is like [Builder.sorted]. It sorts the numbers in place, and keeps them.
 func columnOfNumbers(numbers []int64, codes []int32) *Column {
-	sorted := slices.Clone(numbers)
 	var rows []int32
 	if len(codes) > 0 {
 		rows = firstRows(len(codes))
 	}
-	radix.SortWithRows(sorted, rows)
+	radix.SortWithRows(numbers, rows)
 	code := int32(0)
 	for i, row := range rows {
-		code += oneIf(sorted[i] != sorted[max(i-1, 0)])
+		code += oneIf(numbers[i] != numbers[max(i-1, 0)])
 		codes[row] = code
 	}
-	c := &Column{numbers: trimmed(slices.Compact(sorted)), codes: codes}
+	c := &Column{numbers: trimmed(slices.Compact(numbers)), codes: codes}
 	c.distinct = len(c.numbers)
 	if c.distinct > 0 {
 		c.divide()

@@ -2,6 +2,7 @@ package boxes
 
 import (
 	"runtime"
+	"slices"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/internal/base/radix"
@@ -62,7 +63,7 @@ func (l *List) Column() *Column { return l.sorted(make([]int32, l.Len())) }
 
 func (l *List) sorted(codes []int32) *Column {
 	if !l.HasTexts() {
-		return columnOfNumbers(l.Numbers, codes)
+		return columnOfNumbers(slices.Clone(l.Numbers), codes)
 	}
 	order := trimmed(sortTexts(l.Len(), l.Text, codes))
 	return &Column{texts: &sortedTexts{List: *l, order: order}, distinct: len(order), codes: codes}

@@ -53,10 +53,10 @@ func newExtents(c *schema.Column, n int, mins, maxes arrow.Array) *extents {
 	x := &extents{ends: make([]uint32, 1, 2*n+1)}
 	var texts []byte
 	var least, greatest part
-	if mins != nil {
+	if mins != nil && n > 0 {
 		least.load(mins, 0, n)
 	}
-	if maxes != nil {
+	if maxes != nil && n > 0 {
 		greatest.load(maxes, 0, n)
 	}
 	add := func(bounds arrow.Array, values *part, i int) (isNaN bool) {
