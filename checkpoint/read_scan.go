@@ -256,6 +256,9 @@ func (c *Checkpoint) pieces(s *Scan) iter.Seq2[*piece, error] {
 			}
 		}
 		k := &cutter{s: s, size: firstPieceRows, share: c.workerShare(), yield: yield}
+		if s.request.ToEnd {
+			k.size = min(maxPieceRows, k.share)
+		}
 		for _, p := range c.files {
 			s.Report.Files.Add(1)
 			if more, err := k.cutFile(p); err != nil {

@@ -13,8 +13,11 @@ import (
 // These are about the memory of an add's fields apart from its path: of only numbers, and of any.
 const (
 	numbersBytes = 32
-	fieldsBytes  = 200
+	fieldsBytes  = 80
 )
+
+// toEndPieces is how many usual pieces a remote one may replace if the caller reads to the end.
+const toEndPieces = 3
 
 // maxWholeAdds is how many whole adds a piece should decode. Fewer would read the pages at the cuts too often.
 const maxWholeAdds = 1 << 14
@@ -25,7 +28,11 @@ func (g *groupPlan) maxMaterialized() int64 {
 	if g.scan.decodesWhole() {
 		return maxWholeAdds
 	}
-	return max(firstPieceRows, pieceBytes/g.materializedBytes())
+	bytes := pieceBytes
+	if g.scan.request.ToEnd && g.file.remote != nil { // each piece takes a request for each of its columns
+		bytes = toEndPieces * pieceBytes
+	}
+	return max(firstPieceRows, bytes/g.materializedBytes())
 }
 
 // materializedBytes estimates the memory of an add's path, or of its requested fields.

@@ -60,7 +60,8 @@ func (c *Checkpoint) rowGroups() iter.Seq[rowGroup] {
 // columns yields some fields of the adds that seen doesn't report. seen may be nil.
 func (c *Checkpoint) columns(ctx context.Context, seen Seen, fields storedadds.Fields) storedadds.Stream {
 	return func(yield func(*storedadds.Columns, error) bool) {
-		for b, err := range c.Batches(ctx, Scan{Seen: seen, request: storedadds.Request{Fields: fields}}) {
+		scan := Scan{Seen: seen, request: storedadds.Request{Fields: fields, ToEnd: true}}
+		for b, err := range c.Batches(ctx, scan) {
 			if err != nil {
 				yield(nil, err)
 				return

@@ -158,7 +158,8 @@ func (s *Snapshot) setColumns(b *colstats.Batch, c *chunk, o BatchOptions, field
 func (s *Snapshot) columns(ctx context.Context, fields storedadds.Fields) storedadds.Stream {
 	return func(yield func(*storedadds.Columns, error) bool) {
 		noFacts := &colstats.Layout{Table: &schema.Table{}}
-		for b, err := range s.batches(ctx, noFacts, BatchOptions{}, storedadds.Request{Fields: fields}) {
+		request := storedadds.Request{Fields: fields, ToEnd: true}
+		for b, err := range s.batches(ctx, noFacts, BatchOptions{}, request) {
 			if err != nil {
 				yield(nil, err)
 				return

@@ -38,6 +38,8 @@ type Request struct {
 	// Choose is optional. It gets the columns without the [Late] ones, and returns the files that the caller may need,
 	// in ascending order. The scan may leave the others out. Calls overlap, and may include files that aren't live.
 	Choose func(*Columns) []int
+	// ToEnd announces that the caller won't stop early. The scan then saves requests, and its first batch comes later.
+	ToEnd bool
 	// AllRows keeps the adds that Prune excludes in their batches, so that the caller can tell each add's position.
 	AllRows bool
 }

@@ -50,11 +50,13 @@ func prunedBatches(
 	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o deltalog.BatchOptions, r storedadds.Request,
 ) batches {
 	o.Stats.Lines = o.Stats.Lines || r.Fields.Has(storedadds.Whole)
+	o.Prune = nil
 	if p == nil {
-		o.Prune = nil
 		return scanOps.Batches(s, ctx, noColumns, o, r)
 	}
-	o.Prune = p.Prune()
+	if !r.ToEnd || !keepsAll(ctx, p) { // without it, a remote scan requests the fields in its first round trip
+		o.Prune = p.Prune()
+	}
 	return scanOps.Batches(s, ctx, p.Layout(), o, r)
 }
 

@@ -41,7 +41,7 @@ func (f *following) reset() {
 }
 
 func (f *following) request() storedadds.Request {
-	return storedadds.Request{Fields: ListedFields, Choose: f.to.Choose}
+	return storedadds.Request{Fields: ListedFields, Choose: f.to.Choose, ToEnd: true}
 }
 
 func (f *following) tellSnapshot(ctx context.Context, s *deltalog.Snapshot) error {

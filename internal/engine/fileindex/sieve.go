@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -33,7 +34,8 @@ func Sift(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o co
 		sieve.Reset()
 		pass := &sifting{sieve: sieve}
 		take := func(b *Batch) error { return pass.take(ctx, b) }
-		err := EachBatch(ctx, s, p, deltalog.BatchOptions{Stats: o}, sieve.Fields, take)
+		request := storedadds.Request{Fields: sieve.Fields, ToEnd: true}
+		err := visitBatches(ctx, p, prunedBatches(ctx, s, p, deltalog.BatchOptions{Stats: o}, request), take)
 		if err == nil {
 			err = pass.endPart(ctx)
 		}
@@ -107,11 +109,12 @@ func (s Sieve) Pass(matches []Match) error {
 	return s.Visit(storedadds.Take(matches, files))
 }
 
-// Sift is like [Sift], for the files that [Index.SelectParts] visits. The first call streams more than a part of
-// files from the log: a program that asks only once would gain nothing from their whole adds in memory.
+// Sift is like [Sift], for the files that [Index.SelectParts] visits. On a local store, the first call streams more
+// than a part of files: a program that asks only once would gain nothing from their whole adds in memory. On a remote
+// one, that would cost the second call its requests.
 func (x *Index) Sift(ctx context.Context, at Version, p *vectorized.Program, sieve Sieve) error {
 	maxFiles := PartFiles
-	if x.sifted.Swap(true) {
+	if x.sifted.Swap(true) || storekind.IsRemote(x.log.Guarded()) {
 		maxFiles = x.cacheableFiles()
 	}
 	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: maxFiles})
