@@ -40,7 +40,7 @@ func TestRanksCountTheSmallerTexts(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	parts := []string{"\x00", "\x00\x00\x00", "\x07", "\x08", "\x7f", "\x80", "\xff", "1234567"}
 	for range 300 {
-		prefix := strings.Repeat("p", random.IntN(30))
+		prefix := strings.Repeat("p", max(0, random.IntN(3)*maxCommonBytes+random.IntN(40)-10))
 		kinds := 1 + random.IntN(len(parts))
 		texts := make([]string, random.IntN(600))
 		for i := range texts {
@@ -60,6 +60,22 @@ func TestRanksCountTheSmallerTexts(t *testing.T) {
 		slices.Sort(order)
 		if len(slices.Compact(order)) != len(texts) {
 			t.Fatal("a row is missing")
+		}
+	}
+}
+
+// Each level of the sort settles only the shortest few of these texts.
+func TestTextsThatArePrefixesOfEachOther(t *testing.T) {
+	const n = 4 * maxCommonBytes
+	longest := strings.Repeat("a", n)
+	text := func(row int32) string { return longest[row:] }
+	if got := commonBytes(text, []int32{0, 1}, 0); got != maxCommonBytes {
+		t.Errorf("one pass compares %d bytes", got)
+	}
+	order, ranks := RankTexts(n, text)
+	for i, row := range order {
+		if int(row) != n-1-i || ranks[i] != int64(i) {
+			t.Fatalf("position %d has row %d with rank %d", i, row, ranks[i])
 		}
 	}
 }

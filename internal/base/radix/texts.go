@@ -40,7 +40,9 @@ func RankTexts(n int, text func(row int32) string) (order []int32, ranks []int64
 // rank sorts the rows of texts that agree in their first depth bytes. It sets the rank of each: the number of smaller
 // texts, of which there are before in other rows.
 func rank(text func(int32) string, rows []int32, ranks []int64, depth, before int) {
-	depth = commonPrefix(text, rows, depth)
+	for common := maxCommonBytes; common == maxCommonBytes; depth += common {
+		common = commonBytes(text, rows, depth)
+	}
 	words := ranks // a rank replaces the word once that is no longer needed
 	for i, row := range rows {
 		words[i] = wordOf(text(row)[depth:])
@@ -73,9 +75,14 @@ func wordOf(text string) int64 {
 	return int64(binary.BigEndian.Uint64(word[:])&^0xff|length) ^ math.MinInt64
 }
 
-// commonPrefix returns the length of the prefix that the texts of some rows have. It is known to be at least depth.
-func commonPrefix(text func(int32) string, rows []int32, depth int) int {
+// maxCommonBytes limits the bytes of each text that are compared in vain if a later row differs early. Without a limit,
+// each level could read the long texts to their ends again.
+const maxCommonBytes = 256
+
+// commonBytes returns in how many bytes from depth on the texts of some rows agree, up to maxCommonBytes.
+func commonBytes(text func(int32) string, rows []int32, depth int) int {
 	prefix := text(rows[0])[depth:]
+	prefix = prefix[:min(len(prefix), maxCommonBytes)]
 	for i := 1; i < len(rows) && prefix != ""; i++ {
 		other := text(rows[i])[depth:]
 		if strings.HasPrefix(other, prefix) {
@@ -87,5 +94,5 @@ func commonPrefix(text func(int32) string, rows []int32, depth int) int {
 		}
 		prefix = prefix[:n]
 	}
-	return depth + len(prefix)
+	return len(prefix)
 }
