@@ -24,7 +24,7 @@ const (
 func UpsertBytes(rows, valueBytes int64) int64 { return upsertCopies*valueBytes + upsertRowBytes*rows }
 
 // keptShare is the part of MaxUpsertBytes that [Reader.Whole] fills before it knows that the rows fit.
-const keptShare = 16
+const keptShare = 24
 
 // Whole is like [Reader.Rows], but returns all rows as one batch, for an upsert. All sources must have the same
 // columns, in any order. It fails if their [UpsertBytes] exceed MaxUpsertBytes. The caller releases the result.

@@ -35,7 +35,7 @@ func (a *app) upsertCommand() *cobra.Command {
 		Long: `upsert replaces the rows of a table that have the same key as a row of the input, and inserts the
 others, in one commit. If another writer conflicts, it tries again. The rows of the input stay in
 memory. They need three times their uncompressed size, plus 160 bytes a row. The limit
-MaxUpsertBytes applies to that sum, and is 4 GiB by default.
+MaxUpsertBytes applies to that sum, and is 6 GiB by default.
 
 If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
 such values, add --partial. To erase them, add --partial=false. Lists and maps are replaced as a
@@ -90,9 +90,10 @@ fails if two values of a key can't be compared. To order them as text, add --sch
 	return cmd
 }
 
-// defaultUpsertBytes is the default of the limit MaxUpsertBytes. It admits 1 GiB of wide rows, or 20 million narrow
-// ones.
-const defaultUpsertBytes = 4 << 30
+// defaultUpsertBytes is the default of the limit MaxUpsertBytes. Each row counts as if it had a key of its own. So the
+// limit leaves room for 30 million changes of a few keys, which take much less. It admits less than 2 GiB of values,
+// which is all that an array of texts can hold.
+const defaultUpsertBytes = 6 << 30
 
 func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.chooseKey(l); err != nil {
