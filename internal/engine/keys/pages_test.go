@@ -277,6 +277,22 @@ func TestBoundsOfCharValuesHoldWithoutTheirSpaces(t *testing.T) {
 	}
 }
 
+func TestPaddedBoundsOfAPageIncludeTheirKeys(t *testing.T) {
+	one := func(text string) arrow.Array {
+		b := array.NewStringBuilder(memory.NewGoAllocator())
+		b.Append(text)
+		return b.NewArray()
+	}
+	for key, want := range map[string]bool{"a": false, "b": true, "b ": true, "c": true, "d": false} {
+		set := NewSet(columnsOf(t, "char"), 1)
+		set.Add([]arrow.Array{one(key)})
+		x := newExtents(set.columns[0], 1, one("b  "), one("c  "))
+		if some := set.newBox().narrow(0, x.at(0)); some != want {
+			t.Errorf("%q: %t", key, some)
+		}
+	}
+}
+
 // A change searches hundreds of files at once, and only the budget keeps them from all reading ahead.
 func TestOthersWaitForTheMemoryOfASearch(t *testing.T) {
 	must := func(err error) {

@@ -2,10 +2,12 @@ package keys
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -56,6 +58,45 @@ func TestPredicateOfManyKeysIsExact(t *testing.T) {
 			}
 			if got, err := bound.Eval(row); err != nil || got != predicate.BoolOf(want) {
 				t.Fatalf("%v: %v, %v", row, got, err)
+			}
+		}
+	}
+}
+
+// A set keeps one spelling of a key. Another process that gets the text of its predicate must still find all of them.
+func TestTheTextOfAPredicateCoversEachSpellingOfAKey(t *testing.T) {
+	table, err := schema.Parse(
+		`{"type":"struct","fields":[{"name":"weight","type":"double"},{"name":"code","type":"char(6)"}]}`, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	weight, _ := table.Lookup("weight")
+	code, _ := table.Lookup("code")
+	negativeZero := math.Copysign(0, -1)
+	for _, n := range []int{1, 20, maxListed + 1} {
+		weights := array.NewFloat64Builder(memory.NewGoAllocator())
+		codes := array.NewStringBuilder(memory.NewGoAllocator())
+		for i := range n {
+			weights.Append(negativeZero - float64(i))
+			codes.Append(fmt.Sprint(i, " "))
+		}
+		set := NewSet([]*schema.Column{weight, code}, n)
+		set.Add([]arrow.Array{weights.NewArray(), codes.NewArray()})
+		text := predicate.Covering(set.Predicate(), table, predicate.Env{}).String()
+		parsed, err := predicate.Parse(text, predicate.ParseOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		bound, err := predicate.Bind(parsed, table, predicate.Env{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, zero := range []float64{0, negativeZero} {
+			for spelling, want := range map[string]bool{"0": true, "0 ": true, "0     ": true, "0\t": false} {
+				row := valuesByColumn{weight: {Type: weight.Type, F: zero}, code: predicate.StringOf(spelling)}
+				if got, err := bound.Eval(row); err != nil || got != predicate.BoolOf(want) {
+					t.Errorf("%d keys: %v and %q: %v, %v", n, zero, spelling, got, err)
+				}
 			}
 		}
 	}
