@@ -184,17 +184,22 @@ func (l *Local) readDir(dir, startAfter string) (_ *os.Root, names []string, err
 			folder.Close() // the earlier error is more useful
 		}
 	}()
-	f, err := folder.Open(".")
-	if err != nil {
-		return nil, nil, err
-	}
-	defer f.Close()
-	names, err = f.Readdirnames(-1)
+	names, err = namesIn(folder)
 	after, inside := strings.CutPrefix(startAfter, dir+"/")
 	// Compares base names: building full names is slow for large logs.
 	return folder, slices.DeleteFunc(names, func(base string) bool {
 		return inside && base <= after || !inside && startAfter > dir+"/"
 	}), err
+}
+
+// namesIn returns the base names of a folder's entries, unsorted.
+func namesIn(folder *os.Root) ([]string, error) {
+	f, err := folder.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return f.Readdirnames(-1)
 }
 
 // Get implements [Store].
