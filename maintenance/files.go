@@ -102,7 +102,8 @@ type Unused struct {
 //
 // A folder that can't be listed is left out, with a Warning. So is lost+found, without one.
 //
-// It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table.
+// It needs a store that is a [logstore.Walker], and about 50 bytes of memory for each file of the table. It also holds
+// the names in the local folder that it is searching, and about 150 bytes beside the name of each unused file.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
 		return nil, errors.New("maintenance: this store can't list the files in subdirectories")
@@ -225,7 +226,12 @@ func mayBeChangeData(e logstore.Entry) bool {
 func (u *Unused) spare(chosen func(logstore.Entry) bool) {
 	u.Files = slices.DeleteFunc(u.Files, chosen)
 	u.Bytes = sizeOf(u.Files)
-	u.Foreign = namesOf(slices.DeleteFunc(slices.Clone(u.Files), u.garbage.isOwn))
+	u.Foreign = make([]string, 0, len(u.Files)) // the caller may still have the old list
+	for _, e := range u.Files {
+		if !u.garbage.isOwn(e) {
+			u.Foreign = append(u.Foreign, e.Name)
+		}
+	}
 }
 
 // SpareForeign takes the Foreign files off the list. Only those that provably belong to the table remain.

@@ -27,13 +27,13 @@ import (
 func (u *Unused) trace(ctx context.Context, vectors bool) error {
 	g := u.garbage
 	unexplained := map[string]bool{} // by folded name
-	sought := map[string]time.Time{} // when they were written
+	sought := map[string]int{}       // their places in u.Files
 	earliest := g.cutoff
 	trustsCheckpoint, err := u.trustsCheckpoint(ctx)
 	if err != nil {
 		return err
 	}
-	for _, e := range u.Files {
+	for i, e := range u.Files {
 		folded := filename.Fold(e.Name)
 		always := vectors && path.Ext(folded) == ".bin"
 		if g.removed.has(e.Name) && !always {
@@ -43,7 +43,7 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		if g.isOwn(e) && trustsCheckpoint && !always {
 			continue
 		}
-		sought[e.Name] = e.ModTime
+		sought[e.Name] = i
 		if e.ModTime.Before(earliest) {
 			earliest = e.ModTime
 		}
@@ -75,7 +75,7 @@ func (u *Unused) trace(ctx context.Context, vectors bool) error {
 		}
 		for _, name := range released(c) {
 			// A file that is younger than the commit only has the name of the removed one.
-			if at, ok := sought[name]; ok && at.Sub(c.Entry.ModTime) < tombstoneSlack {
+			if i, ok := sought[name]; ok && u.Files[i].ModTime.Sub(c.Entry.ModTime) < tombstoneSlack {
 				g.removed.put(name)
 				delete(sought, name)
 			}
