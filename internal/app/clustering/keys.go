@@ -162,6 +162,10 @@ func copyTexts(texts []string) {
 
 // These functions return the distance from a to b, where b is not less than a.
 
-func integerDistance(a, b int64) float64  { return float64(uint64(b) - uint64(a)) }
-func floatDistance(a, b int64) float64    { return floatOf(b) - floatOf(a) }
-func decimalDistance(a, b string) float64 { return decimalOf(b).Sub(decimalOf(a)).ToFloat64(0) }
+func integerDistance(a, b int64) float64 { return float64(uint64(b) - uint64(a)) }
+func floatDistance(a, b int64) float64   { return floatOf(b) - floatOf(a) }
+
+func decimalDistance(a, b string) float64 {
+	d := decimalOf(b).Sub(decimalOf(a)) // with 38 digits, it only fits 128 bits without a sign
+	return float64(uint64(d.HighBits()))*(1<<64) + float64(d.LowBits())
+}

@@ -56,4 +56,9 @@ func TestKeysKeepDistances(t *testing.T) {
 	if d := decimalDistance(keys[0], keys[1]); d != 7 {
 		t.Errorf("decimals have the distance %g", d)
 	}
+	greatest := decimal128.GetMaxValue(38)
+	keys = appendDecimals(nil, []decimal128.Num{greatest.Negate(), greatest}, []int{0, 1})
+	if d := decimalDistance(keys[0], keys[1]); math.Abs(d/2e38-1) > 1e-15 {
+		t.Errorf("the ends of decimal(38) have the distance %g", d)
+	}
 }
