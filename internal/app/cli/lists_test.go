@@ -304,3 +304,32 @@ func TestLongLists(t *testing.T) {
 		}
 	})
 }
+
+func TestAFileShowsItsRangesInTheColumnsOfItsFirstPredicate(t *testing.T) {
+	const score = `{\"name\":\"score\",\"type\":\"double\",\"nullable\":true,\"metadata\":{}},`
+	add := func(path, stats string) string {
+		const line = `{"add":{"path":%q,"partitionValues":{},"size":1,"dataChange":true,"stats":%q}}`
+		return fmt.Sprintf(line, path, stats)
+	}
+	table := writeTable(t, strings.Replace(testCreate, `\"fields\":[`, `\"fields\":[`+score, 1), lines(
+		add("second", `{"numRecords":2,"minValues":{"id":7,"score":1},"maxValues":{"id":8,"score":2},`+
+			`"nullCount":{"id":0,"score":0}}`),
+		testAdd("both", 0, 9),
+		testAdd("none", 20, 30),
+		add("nulls", `{"numRecords":2,"nullCount":{"id":2}}`),
+		add("unknown", `{"numRecords":2}`),
+		testAdd("first", 1, 2),
+	))
+	got := mustRun(t, "files", table, "--where", "id < 5 OR id IS NULL", "--where", "id = 7 AND score < 3")
+	want := lines(
+		"second  id in [7, 8], score in [1.0, 2.0] or NaN",
+		"both  id in [0, 9]",
+		"nulls  id all NULL",
+		"unknown  id without bounds",
+		"first  id in [1, 2]",
+		"kept 5 of 6 files",
+	)
+	if !strings.HasPrefix(got, strings.TrimSpace(want)) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

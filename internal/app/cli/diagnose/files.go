@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/base/bitset"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -325,9 +326,8 @@ func (a *app) printFilesJSON(ctx context.Context, s *search) error {
 func (a *app) printFilesText(ctx context.Context, s *search) error {
 	return base.Buffered(a.Stdout, func(w *bufio.Writer) error {
 		scan := s.alone()
-		scan.visit = func(_ int, b pathsBatch, r vectorized.Result) error {
-			return eachBit(r.May, func(row int) error { return s.printFile(w, b, row, r.Verdict(row)) })
-		}
+		why := newReasons(s)
+		scan.visit = func(_ int, b pathsBatch, r vectorized.Result) error { return s.printFiles(w, b, r, why) }
 		if err := scan.run(ctx, s.table.snapshot); err != nil {
 			return err
 		}
@@ -346,22 +346,23 @@ func (a *app) printFilesText(ctx context.Context, s *search) error {
 	})
 }
 
-// printFile prints the line of a file that may match.
-func (s *search) printFile(w *bufio.Writer, b pathsBatch, row int, v vectorized.Verdict) error {
-	w.WriteString(base.OnOneLine(b.paths[row]))
-	if s.verdict {
-		w.WriteString("  ")
-		w.WriteString(v.String())
+// printFiles prints a line for each file of a batch that may match.
+func (s *search) printFiles(w *bufio.Writer, b pathsBatch, r vectorized.Result, why *reasons) error {
+	if !bitset.Any(r.May) {
+		return nil
 	}
-	if len(s.program.Layout().Demands) > 0 { // otherwise the reason has no ranges
-		reason, _, err := s.program.Why(b.facts, row)
-		if err != nil {
+	if err := why.begin(b.facts); err != nil {
+		return err
+	}
+	return eachBit(r.May, func(row int) error {
+		w.WriteString(base.OnOneLine(b.paths[row]))
+		if s.verdict {
+			w.WriteString("  ")
+			w.WriteString(r.Verdict(row).String())
+		}
+		if err := why.print(w, row); err != nil {
 			return err
 		}
-		for i, r := range reason.Ranges {
-			w.WriteString([]string{"  ", ", "}[min(i, 1)])
-			w.WriteString(base.OnOneLine(r.String()))
-		}
-	}
-	return w.WriteByte('\n')
+		return w.WriteByte('\n')
+	})
 }
