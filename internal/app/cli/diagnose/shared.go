@@ -22,8 +22,11 @@ import (
 )
 
 // A sharedScan answers several searches in one pass over the files. The reader skips the files that no search may
-// match. Each search then evaluates its own program on the others, so it gets the answer or the error that it would get
-// alone.
+// match. Each search then evaluates its own program on the others, so it gets its own answer or error.
+//
+// The facts are decoded once, for the demands of all searches. They are always proofs, but their strength may depend on
+// the other demands: an empty file is only recognized if bounds are demanded, and a demanded key that occurs twice in
+// a file's statistics makes the other columns doubtful, too.
 type sharedScan struct {
 	searches []*search
 	options  deltalog.BatchOptions // Stats and Report
