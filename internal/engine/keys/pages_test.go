@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/base/declared"
 	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/engine/filecache"
@@ -277,7 +278,7 @@ func TestBoundsOfCharValuesHoldWithoutTheirSpaces(t *testing.T) {
 	}
 }
 
-func TestPaddedBoundsOfAPageIncludeTheirKeys(t *testing.T) {
+func TestPaddedBoundsIncludeTheirKeys(t *testing.T) {
 	one := func(text string) arrow.Array {
 		b := array.NewStringBuilder(memory.NewGoAllocator())
 		b.Append(text)
@@ -288,7 +289,12 @@ func TestPaddedBoundsOfAPageIncludeTheirKeys(t *testing.T) {
 		set.Add([]arrow.Array{one(key)})
 		x := newExtents(set.columns[0], 1, one("b  "), one("c  "))
 		if some := set.newBox().narrow(0, x.at(0)); some != want {
-			t.Errorf("%q: %t", key, some)
+			t.Errorf("a page may have %q: %t", key, some)
+		}
+		file := &action.Add{Path: "codes.parquet"}
+		declared.TagBounds(file, set.columns[0], "b  ", "c  ")
+		if some := !NewSearch(set, SearchOptions{}).excludes(file); some != want {
+			t.Errorf("a file may have %q: %t", key, some)
 		}
 	}
 }
