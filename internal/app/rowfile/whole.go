@@ -83,8 +83,8 @@ func (w *whole) read(ctx context.Context, s *arrow.Schema, keepBytes int64) (kep
 
 func (o *Options) checkUpsertBytes(rows, valueBytes int64) error {
 	if o.MaxUpsertBytes > 0 && UpsertBytes(rows, valueBytes) > o.MaxUpsertBytes {
-		return fmt.Errorf("the upsert needs more memory than the limit MaxUpsertBytes, %d: split the input, or "+
-			"raise it with --limit", o.MaxUpsertBytes)
+		return fmt.Errorf("the first %d rows need more memory than the limit MaxUpsertBytes, %d bytes: split the "+
+			"input, or raise the limit with --limit MaxUpsertBytes=N", rows, o.MaxUpsertBytes)
 	}
 	return nil
 }

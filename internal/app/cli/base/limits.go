@@ -52,7 +52,7 @@ func (l *Limits) Set(text string) error {
 	name, value, _ := strings.Cut(text, "=")
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || n <= 0 || int64(int(n)) != n {
-		return fmt.Errorf("give NAME=N, where N is more than 0")
+		return fmt.Errorf("give NAME=N, where N is a plain number, more than 0")
 	}
 	switch to := l.byName()[name].(type) {
 	case *int:
