@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/radix"
 )
 
@@ -74,7 +75,7 @@ func appendIntegers[T ~int8 | ~int16 | ~int32 | ~int64](dst []int64, values []T,
 
 func appendFloats[T float32 | float64](dst []int64, values []T, rows []int) []int64 {
 	for _, row := range rows {
-		dst = append(dst, floatKey(ordered(float64(values[row]))))
+		dst = append(dst, boxes.FloatKey(ordered(float64(values[row]))))
 	}
 	return dst
 }
@@ -85,23 +86,6 @@ func ordered(f float64) float64 {
 		return math.Inf(1)
 	}
 	return f
-}
-
-// floatKey returns the key of a float other than NaN. The bits of a magnitude have its order, and both zeros get 0.
-func floatKey(f float64) int64 {
-	magnitude := int64(math.Float64bits(math.Abs(f)))
-	if f < 0 {
-		return -magnitude
-	}
-	return magnitude
-}
-
-// floatOf is the inverse of floatKey.
-func floatOf(key int64) float64 {
-	if key < 0 {
-		return -math.Float64frombits(uint64(-key))
-	}
-	return math.Float64frombits(uint64(key))
 }
 
 func appendTexts(dst []string, bounds arrow.Array, rows []int) []string {
@@ -163,7 +147,7 @@ func copyTexts(texts []string) {
 // These functions return the distance from a to b, where b is not less than a.
 
 func integerDistance(a, b int64) float64 { return float64(uint64(b) - uint64(a)) }
-func floatDistance(a, b int64) float64   { return floatOf(b) - floatOf(a) }
+func floatDistance(a, b int64) float64   { return boxes.FloatOf(b) - boxes.FloatOf(a) }
 
 func decimalDistance(a, b string) float64 {
 	d := decimalOf(b).Sub(decimalOf(a)) // with 38 digits, it only fits 128 bits without a sign

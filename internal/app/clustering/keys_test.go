@@ -9,6 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 )
 
 // checkAscending checks that values in ascending order get keys in that order.
@@ -46,10 +48,10 @@ func TestKeysHaveTheOrderOfTheirBounds(t *testing.T) {
 }
 
 func TestKeysKeepDistances(t *testing.T) {
-	if d := floatDistance(floatKey(-1.5), floatKey(2)); d != 3.5 {
+	if d := floatDistance(boxes.FloatKey(-1.5), boxes.FloatKey(2)); d != 3.5 {
 		t.Errorf("floats have the distance %g", d)
 	}
-	if floatKey(math.Copysign(0, -1)) != floatKey(0) {
+	if boxes.FloatKey(math.Copysign(0, -1)) != boxes.FloatKey(0) {
 		t.Error("the zeros have different keys")
 	}
 	keys := appendDecimals(nil, []decimal128.Num{decimal128.FromI64(-3), decimal128.FromI64(4)}, []int{0, 1})

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/base/boxes"
 	"github.com/deltaskip/deltaskip/internal/base/cell"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -65,7 +66,7 @@ type rangesOf[K key] struct {
 	least, greatest bound[K]
 
 	lows, highs window[K]
-	widths      window[int64] // see floatKey
+	widths      window[int64] // see boxes.FloatKey
 
 	// These hold the keys of the current batch.
 	newLows, newHighs []K
@@ -93,7 +94,7 @@ func (r *rangesOf[K]) add(f *colstats.Facts, rows []int) {
 	}
 	r.newWidths = r.newWidths[:0]
 	for i, low := range r.newLows {
-		r.newWidths = append(r.newWidths, floatKey(r.widthOf(low, r.newHighs[i])))
+		r.newWidths = append(r.newWidths, boxes.FloatKey(r.widthOf(low, r.newHighs[i])))
 	}
 	r.widths.add(r.newWidths)
 }
@@ -233,9 +234,9 @@ func (r *rangesOf[K]) findMiddle() {
 		switch at := rank - r.narrower; {
 		case at < 0:
 		case at < inside:
-			r.middle[i] = floatOf(widths[at])
+			r.middle[i] = boxes.FloatOf(widths[at])
 		case at < inside+r.widths.atEnd:
-			r.middle[i] = floatOf(r.widths.cuts[0])
+			r.middle[i] = boxes.FloatOf(r.widths.cuts[0])
 		}
 	}
 	r.narrower += inside + r.widths.atEnd
