@@ -65,16 +65,25 @@ func (s *selection) split(row int64) (before, after *selection) {
 	if row <= s.at.from {
 		return nil, s
 	}
-	all := firstNumbers(s.batch.Len())
-	n, _ := slices.BinarySearch(s.at.rows(nil, all), row)
-	switch n {
-	case 0:
+	first, rest, n := s.at.split(row)
+	switch {
+	case n == 0:
 		return nil, s
-	case len(all):
+	case n >= s.batch.Len():
 		return s, nil
 	}
 	defer s.release()
-	return s.take(all[:n]), s.take(all[n:])
+	return s.slice(0, n, first), s.slice(n, s.batch.Len(), rest)
+}
+
+// slice is like take, for consecutive adds whose places are known.
+func (s *selection) slice(from, to int, at places) *selection {
+	adds := firstNumbers(to)[from:]
+	t := &selection{batch: batchOps.Take(s.batch, adds), at: at, kept: bitset.Slice(s.kept, from, to)}
+	if needsText := bitset.Slice(s.needsText, from, to); bitset.Any(needsText) {
+		t.needsText = needsText
+	}
+	return t
 }
 
 // narrow asks Scan.Prune which adds are left after a step. Every call judges all adds of the batch, so that an error
@@ -162,4 +171,17 @@ func (p places) only(adds []int) places {
 		bitset.Set(only.marked, int(row-only.from))
 	}
 	return only
+}
+
+// split divides the places at a later row, and counts the adds before it. That is too many if the batch ends earlier.
+func (p places) split(row int64) (before, after places, adds int) {
+	rows := int(row - p.from)
+	if p.marked == nil {
+		return p, places{from: row}, rows
+	}
+	end := 64 * len(p.marked)
+	rows = min(rows, end)
+	before = places{from: p.from, marked: bitset.Slice(p.marked, 0, rows)}
+	after = places{from: row, marked: bitset.Slice(p.marked, rows, end)}
+	return before, after, bitset.Count(before.marked)
 }

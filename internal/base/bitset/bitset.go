@@ -32,6 +32,17 @@ func FromBytes(packed []byte, offset, n int) []uint64 {
 	return b
 }
 
+// Slice returns a bitmap of the bits in [from, to).
+func Slice(b []uint64, from, to int) []uint64 {
+	part := New(to - from)
+	first, shift := from/64, from%64
+	for w := range part {
+		word := Word(b, first+w)>>shift | Word(b, first+w+1)<<(64-shift)
+		part[w] = word & Mask(w, to-from)
+	}
+	return part
+}
+
 // Load returns 64 bits of an Arrow bitmap, starting with the bit at offset.
 func Load(packed []byte, offset int) uint64 {
 	from := uint(offset)

@@ -36,6 +36,23 @@ func TestBitmapsEqualListsOfPositions(t *testing.T) {
 	}
 }
 
+func TestASliceHasTheBitsOfItsRange(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	b := []uint64{r.Uint64(), r.Uint64(), r.Uint64()}
+	ends := []int{0, 1, 63, 64, 65, 128, 150, 192, 300}
+	for i, from := range ends {
+		for _, to := range ends[i:] {
+			var want []int
+			for at := from; at < to; at++ {
+				if Has(b, at) {
+					want = append(want, at-from)
+				}
+			}
+			checkPositions(t, Slice(b, from, to), want)
+		}
+	}
+}
+
 func checkPositions(t *testing.T, b []uint64, want []int) {
 	t.Helper()
 	var byWord, byBit, byTest []int
