@@ -59,8 +59,8 @@ func (s *Scan) lastMode() fetchMode {
 		return fetchMode{leaves: addLeaves}
 	}
 	mode := fetchMode{leaves: fieldLeaves, fields: s.request.Fields, identities: s.Seen != nil}
-	if !s.decodesAdds() {
-		mode.fields = storedadds.Path
+	if s.Paths || !s.decodesAdds() {
+		mode.fields |= storedadds.Path
 	}
 	return mode
 }

@@ -165,7 +165,8 @@ func (o *owner) checkColumns(t *testing.T, sql string) {
 	matches := matchesByLines(t, s, q.program)
 	for _, fields := range o.h.masks() {
 		var got []string
-		err := EachBatch(t.Context(), s, q.program, deltalog.BatchOptions{}, fields, func(b *Batch) error {
+		options := deltalog.BatchOptions{Paths: o.h.rnd.IntN(2) == 0} // it must not change the columns
+		err := EachBatch(t.Context(), s, q.program, options, fields, func(b *Batch) error {
 			got = append(got, describeBatch(b, fields)...)
 			return nil
 		})
