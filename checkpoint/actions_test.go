@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -158,26 +159,10 @@ func TestBriefAddsAreTheAdds(t *testing.T) {
 	c := mixed(t, 300, 64)
 	odd := func(path, _ []byte) bool { return len(path)%2 == 1 }
 	for _, seen := range []checkpoint.Seen{nil, odd} {
-		var want, got []*action.Add
-		parse := func(lines [][]byte) (adds []*action.Add) {
-			for _, line := range lines {
-				a, err := action.Parse(line)
-				if err != nil {
-					t.Fatal(err)
-				}
-				adds = append(adds, a.(*action.Add))
-			}
-			return adds
-		}
-		for _, a := range parse(collect(t, c.Adds(t.Context(), seen))) {
-			// true if absent.
-			want = append(want, &action.Add{
-				Path: a.Path, Size: a.Size, DeletionVector: a.DeletionVector, DataChange: true,
-			})
-		}
-		got = parse(collect(t, c.BriefAdds(t.Context(), seen)))
-		if diff := cmp.Diff(want, got); diff != "" || len(got) == 0 {
-			t.Errorf("%d adds (-want +got):\n%s", len(got), diff)
+		want := collect(t, c.Adds(t.Context(), seen))
+		got := collect(t, c.BriefAdds(t.Context(), seen))
+		if !slices.EqualFunc(got, want, bytes.Equal) || len(got) == 0 {
+			t.Errorf("got %s\nwant %s", got, want)
 		}
 	}
 }

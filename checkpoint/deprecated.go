@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/base/filehash"
-	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -35,18 +34,11 @@ func (c *Checkpoint) CountAdds(ctx context.Context) (files, bytes int64, err err
 	return t.Files, t.Bytes, err
 }
 
-// BriefAdds is like Adds, but the actions have only path, size and deletionVector.
+// BriefAdds is the same as Adds.
 //
 // Deprecated: Use [Checkpoint.Adds], or [Checkpoint.Batches] to read only some columns.
 func (c *Checkpoint) BriefAdds(ctx context.Context, seen Seen) iter.Seq2[[]byte, error] {
-	brief := c.filesWithout(func(n *leaf.Node) bool {
-		switch n.Name {
-		case "path", "size", "deletionVector":
-			return false
-		}
-		return n.Parent.Name == "add" && n.Parent.Parent != nil && n.Parent.Parent.Parent == nil
-	})
-	return c.lines(ctx, brief, []string{"add"}, seen)
+	return c.Adds(ctx, seen)
 }
 
 // ParsedRemoves yields the tombstones that [Checkpoint.Removes] yields, as actions.

@@ -19,7 +19,7 @@ func (c *Checkpoint) parsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*ac
 // locations of their deletion vectors. The other fields may be unset.
 func (c *Checkpoint) briefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[*action.Remove, error] {
-		return c.removesIn(ctx, c.filesWithout(isDetail), seen)
+		return c.removesIn(ctx, c.filesWithoutDetails(), seen)
 	})
 }
 
@@ -51,6 +51,19 @@ func (c *Checkpoint) removesIn(ctx context.Context, files []*parquetFile, seen S
 			yield(nil, err)
 		}
 	}
+}
+
+// filesWithoutDetails returns the files of the checkpoint as if they lacked the fields that briefRemoves leaves out.
+func (c *Checkpoint) filesWithoutDetails() []*parquetFile {
+	files := make([]*parquetFile, len(c.files))
+	for i, p := range c.files {
+		file := *p.File
+		file.Root = without(file.Root, isDetail)
+		narrow := *p
+		narrow.File = &file
+		files[i] = &narrow
+	}
+	return files
 }
 
 // isDetail reports whether briefRemoves leaves out a field.
