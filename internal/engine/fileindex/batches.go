@@ -45,6 +45,16 @@ func EachBatch(
 	return visitBatches(ctx, p, prunedBatches(ctx, s, p, o, storedadds.Request{Fields: fields}), visit)
 }
 
+// EachPruned is like [EachBatch], for callers that evaluate the facts themselves, because they have several programs or
+// need the excluded files, too. The columns have at least the files that o.Prune keeps, or all files if it is nil.
+// Don't call [Batch.Verdict]. The fields must not be [storedadds.Whole].
+func EachPruned(
+	ctx context.Context, s *deltalog.Snapshot, layout *colstats.Layout, o deltalog.BatchOptions,
+	fields storedadds.Fields, visit func(*Batch) error,
+) error {
+	return visitBatches(ctx, nil, scanOps.Batches(s, ctx, layout, o, storedadds.Request{Fields: fields}), visit)
+}
+
 // prunedBatches returns the batches of a scan that reads some fields of the adds that a program keeps. p may be nil.
 func prunedBatches(
 	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o deltalog.BatchOptions, r storedadds.Request,

@@ -21,8 +21,9 @@
 // (trees.go). Once many files have changed, the next generation is built from a newer checkpoint, whose pages a busy
 // index first brings to the disk cache (downloads.go). Callers use the old generation meanwhile.
 //
-// Maintenance chooses among all files by a few columns, and follows the commits with them: see [Listing].
-// Counts, dry runs and lists need no whole adds either: see [EachBatch] and [Sieve].
+// Maintenance chooses among all files by a few columns, and follows the commits with them: see [Listing]. Counts, dry
+// runs and lists need no whole adds either: see [EachBatch] and [Sieve]. They find damage only in the columns that they
+// read, so none of them verifies a checkpoint.
 //
 // Invariants:
 //

@@ -108,7 +108,8 @@ func (u *update) Remove(key uint64) {
 }
 
 // Choose returns the files for which [compactor.mayChoose] may be true, so that the paths of the others aren't read.
-// It also returns the newest file, unless an earlier call has seen a newer one.
+// It also returns the newest file, unless an earlier call has seen a newer one. If a later commit has removed that
+// file, the census takes an older one for the newest. That does no harm: no file that it chooses is newer.
 func (u *update) Choose(c *storedadds.Columns) (chosen []int) {
 	newest := -1
 	latest := u.newestChosen.Load()
@@ -219,7 +220,8 @@ func isNewer(a, b *action.Add) bool {
 // pathShare is the share of its limit, as a divisor, up to which a census keeps all paths.
 const pathShare = 16
 
-// mayChoose reports whether a plan has to know a file. [update.Choose] must keep all such files.
+// mayChoose reports whether a plan has to know a file. [update.Choose] must keep all such files, apart from a large one
+// whose deletion vector is empty: writing it again would gain nothing.
 func (c *compactor) mayChoose(f *file) bool {
 	switch {
 	case !c.lasting && c.isLeftToOthers(f): // beside a call of Compact, which has a census of its own
