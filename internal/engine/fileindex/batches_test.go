@@ -12,7 +12,9 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/engine/budget"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -223,6 +225,51 @@ func checkSieve(t *testing.T, matches []Match, sift func(Sieve) error) {
 	if got, want := describe(unsettled), describe(wantUnsettled); !slices.Equal(got, want) {
 		t.Fatalf("unsettled files:\n got %v\nwant %v", got, want)
 	}
+}
+
+func TestOnlyALargeLocalCheckpointIsSiftedWithoutTheIndex(t *testing.T) {
+	local := must(logstore.CreateLocal(t.TempDir()))
+	defer local.Close()
+	h := newHistory(t, 1)
+	h.store = local
+	h.log = deltalog.Open(local, deltalog.Options{})
+	h.columns = 0
+	h.create("local")
+	h.grow(PartFiles + 1)
+	if got := h.streamedFiles(); !slices.Equal(got, []int{0, 0}) {
+		t.Errorf("without a checkpoint, the calls have streamed %v files", got)
+	}
+	h.checkpoint()
+	if got := h.streamedFiles(); !slices.Equal(got, []int{len(h.live), len(h.live)}) {
+		t.Errorf("the calls have streamed %v of %d files", got, len(h.live))
+	}
+}
+
+// streamedFiles sifts all files twice with a new index, and returns how many of them didn't come from memory.
+func (h *history) streamedFiles() (counts []int) {
+	x := New(h.t.Context(), deltalog.Open(h.store, deltalog.Options{}), Options{
+		Memory: budget.New(0, 0).Files,
+		Head:   func() *deltalog.Head { return nil },
+	})
+	defer x.Close()
+	s := must(h.log.Snapshot(h.t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	q := h.questionOn(s, "true")
+	var streamed int
+	sieve := Sieve{Fields: storedadds.Rows, Reset: func() { streamed = 0 }}
+	sieve.Settle = func(b *Batch) ([]int, error) {
+		if b.Facts != nil {
+			streamed += b.Len
+		}
+		return nil, nil
+	}
+	for range 2 {
+		if err := x.Sift(h.t.Context(), q.at, q.program, sieve); err != nil {
+			h.t.Fatal(err)
+		}
+		counts = append(counts, streamed)
+	}
+	return counts
 }
 
 // Each stretch of the checkpoint is overwritten in turn. The commits are all there, so the answer is always right.

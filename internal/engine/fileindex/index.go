@@ -48,7 +48,6 @@ type Index struct {
 	selecting atomic.Int64 // how many selections are under way
 	gaps      atomic.Int64 // how often the owner has skipped commits
 	bypass    atomic.Int64 // for how many more selections no generation is built
-	sifted    atomic.Bool  // see [Index.Sift]
 	lacking   atomic.Int64 // for how many selections in a row files have seemed to be missing
 	building  gather.Relay // held while a generation is built, which takes requests
 	replacing atomic.Int64 // how many goroutines hold that lock, or wait for it

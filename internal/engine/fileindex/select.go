@@ -58,8 +58,9 @@ func (x *Index) cacheableFiles() int {
 // A query asks for the files of a version that a program keeps.
 type query struct {
 	Version
-	program  *vectorized.Program
-	maxFiles int // with more, the selection fails with errManyFiles before it reads their adds
+	program   *vectorized.Program
+	maxFiles  int // with more, the selection fails with errManyFiles before it reads their adds
+	maxStored int // replaces maxFiles for the files of the checkpoint, unless it is 0
 
 	// A [Listing] sets one of these.
 	named     *named     // chooses the files instead of the program

@@ -1,6 +1,7 @@
 package fileindex
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -82,9 +83,11 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 		return answer{scanned: q.Number > v.held()}, q.following.advance(ctx, g, v, q.Number)
 	}
 	if g.stored != nil {
+		s.maxFiles = cmp.Or(q.maxStored, q.maxFiles)
 		if s.files, a.scanned, err = g.storedSurvivors(ctx, s); err != nil {
 			return a, g.checkpointFailure(ctx, err)
 		}
+		s.maxFiles = q.maxFiles
 	}
 	if err := s.advance(ctx, g.recent, v); err != nil {
 		return a, err

@@ -109,15 +109,15 @@ func (s Sieve) Pass(matches []Match) error {
 	return s.Visit(storedadds.Take(matches, files))
 }
 
-// Sift is like [Sift], for the files that [Index.SelectParts] visits. On a local store, the first call streams more
-// than a part of files: a program that asks only once would gain nothing from their whole adds in memory. On a remote
-// one, that would cost the second call its requests.
+// Sift is like [Sift], for the files that [Index.SelectParts] visits. It streams if more than a part of them are in a
+// local checkpoint: reading their columns again is much faster than selecting their whole adds, even from memory. For a
+// remote one, each call would pay for the requests.
 func (x *Index) Sift(ctx context.Context, at Version, p *vectorized.Program, sieve Sieve) error {
-	maxFiles := PartFiles
-	if x.sifted.Swap(true) || storekind.IsRemote(x.log.Guarded()) {
-		maxFiles = x.cacheableFiles()
+	q := query{Version: at, program: p, maxFiles: x.cacheableFiles()}
+	if !storekind.IsRemote(x.log.Guarded()) {
+		q.maxStored = PartFiles
 	}
-	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: maxFiles})
+	matches, err := x.selectInMemory(ctx, q)
 	if needed, ok := err.(scanNeeded); ok {
 		sift := func(s *deltalog.Snapshot) error { return Sift(ctx, s, p, x.o.Stats, sieve) }
 		return x.withSnapshot(ctx, at, needed.cause, sift)
