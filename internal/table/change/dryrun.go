@@ -74,7 +74,7 @@ func (f TriedFile) markingActions(now int64) (*action.Remove, *action.Add) {
 
 // A dryRun is one attempt of [DryRun].
 //
-//	columns of adds ──┬── the log decides that the file goes whole ──┬──► Trial, size of the commit, rules of the table
+//	columns of adds ──┬── the log decides that the file goes whole ──┬──► Trial, and the checks of a commit
 //	                  └── whole adds ──► Find ───────────────────────┘
 type dryRun struct {
 	*execution
@@ -200,7 +200,8 @@ func (d *dryRun) report(ctx context.Context, files []TriedFile) error {
 		}
 	}
 	if err := d.size.Err(); err != nil {
-		return cmp.Or(d.checkRemoves(ctx), errtext.Errorf("deltaskip: %w", err)) // the first has the size of all removes
+		ofAllFiles := d.checkRemoves(ctx) // tells the user how far to raise the limit
+		return cmp.Or(ofAllFiles, errtext.Errorf("deltaskip: %w", err))
 	}
 	transactionOps.ConfirmPaths(&txn, paths...)
 	return d.table.Validate(ctx, &txn)
