@@ -97,7 +97,7 @@ func (tb *table) columnChunks(g *rowGroup) []*chunk {
 	if !g.hasAdds() {
 		return nil
 	}
-	return g.under("path", "size", "deletionVector")
+	return g.under(append([]string{"path", "size", "deletionVector"}, markerLeaves...)...) // as in any scan
 }
 
 func (tb *table) briefRemoveChunks(g *rowGroup) []*chunk {
