@@ -18,7 +18,7 @@ var snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, d
 
 var actionRoutes = []route{
 	{name: "Adds", run: readAdds, chunks: (*table).addChunks},
-	{name: "Columns", run: readColumns, chunks: (*table).columnChunks},
+	{name: "Columns", run: readColumns, chunks: (*table).columnChunks, hasWorkers: true},
 	{name: "BriefRemoves", run: readBriefRemoves, chunks: (*table).briefRemoveChunks, tombstones: true},
 }
 

@@ -20,7 +20,7 @@ const (
 
 // checkMemory checks law 3. It is stricter than the manual where a scan reads less ahead than by default.
 func (s *selection) checkMemory(passes []pass, held int64) {
-	if s.route.chunks != nil {
+	if s.route.chunks != nil && !s.route.hasWorkers {
 		s.checkMemoryOfActions(passes[0].pages(), held)
 		return
 	}

@@ -29,6 +29,7 @@ type route struct {
 	// A reader of all actions has these instead of leaves.
 	chunks     func(*table, *rowGroup) []*chunk
 	tombstones bool // it yields no adds
+	hasWorkers bool // it is a scan, with the memory of one
 }
 
 var routes = []route{
