@@ -185,6 +185,23 @@ func (d *dryRun) report(ctx context.Context, files []TriedFile) error {
 	if err := d.work.trial.Visit(ctx, d.view, files); err != nil {
 		return err
 	}
+	together := checkedTogether
+	if d.size.IsEmpty() { // a small table comes in one piece, and its check also finds a path that is there twice
+		together = len(files)
+	}
+	for some := range slices.Chunk(files, together) {
+		if err := d.check(ctx, some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkedTogether is how many files a check gets, after the first. Its actions then stay in the processor's cache.
+const checkedTogether = 512
+
+// check counts the actions for some files, and validates a commit of their removes.
+func (d *dryRun) check(ctx context.Context, files []TriedFile) error {
 	const dataChange = true
 	now := time.Now().UnixMilli()
 	txn := *d.view.Txn

@@ -42,6 +42,9 @@ func (c *CommitSize) AddFile(actions ...action.Action) (fits bool) {
 	return c.bytes <= c.limit
 }
 
+// IsEmpty reports whether no file has been counted.
+func (c *CommitSize) IsEmpty() bool { return c.files == 0 }
+
 // Add counts other actions.
 func (c *CommitSize) Add(actions ...action.Action) {
 	for _, a := range actions {
