@@ -17,7 +17,7 @@ const (
 )
 
 // toEndPieces is how many usual pieces a remote one may replace if the caller reads to the end.
-const toEndPieces = 3
+const toEndPieces = 2
 
 // maxWholeAdds is how many whole adds a piece should decode. Fewer would read the pages at the cuts too often.
 const maxWholeAdds = 1 << 14
