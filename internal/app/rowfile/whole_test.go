@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -20,6 +21,8 @@ import (
 
 // TestUpsertBytesBoundTheLiveHeap measures the heap at each request of an upsert that replaces all rows.
 func TestUpsertBytesBoundTheLiveHeap(t *testing.T) {
+	cores := runtime.GOMAXPROCS(2) // more workers would have more buffers
+	defer runtime.GOMAXPROCS(cores)
 	const rows = 150_000
 	const bufferBytes = 8 << 20 // of the files that are read and written, which aren't counted
 	vectors := map[string]string{"delta.enableDeletionVectors": "true"}
@@ -47,7 +50,7 @@ func TestUpsertBytesBoundTheLiveHeap(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				if measuring {
-					peak = max(peak, heap.Live())
+					peak = max(peak, settledHeap())
 				}
 				return nil
 			})
@@ -78,6 +81,19 @@ func TestUpsertBytesBoundTheLiveHeap(t *testing.T) {
 				t.Errorf("%d bytes are live, and %d are counted", live, counted)
 			}
 		})
+	}
+}
+
+// settledHeap measures the live heap until it stops changing. A collection also counts the garbage that other
+// goroutines make meanwhile, and these go on until their next request.
+func settledHeap() int64 {
+	const noiseBytes = 64 << 10
+	for live := heap.Live(); ; {
+		next := heap.Live()
+		if max(next-live, live-next) < noiseBytes {
+			return next
+		}
+		live = next
 	}
 }
 
