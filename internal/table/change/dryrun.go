@@ -63,7 +63,7 @@ func (f TriedFile) IsRewritten(v *View) bool {
 	return !f.IsRemoved() && !v.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
-// markingActions returns actions that are no longer than those that give the file a new deletion vector.
+// markingActions returns the actions for a new deletion vector. Their text is no longer than in a real run.
 func (f TriedFile) markingActions(now int64) (*action.Remove, *action.Add) {
 	const uuidBytes = 20 // in Base85
 	vector := &action.DeletionVector{
@@ -150,7 +150,7 @@ func (d *dryRun) sparing(find finder) finder {
 	}
 }
 
-// searchPart searches files as a real run does, and reports those that would lose rows.
+// searchPart searches files as a real run does, and reports each file that would lose rows.
 func (d *dryRun) searchPart(ctx context.Context, matches []fileindex.Match) error {
 	d.parts++
 	if d.parts == 2 { // as in a real run, a commit that is too large is refused before most files are opened
@@ -158,10 +158,7 @@ func (d *dryRun) searchPart(ctx context.Context, matches []fileindex.Match) erro
 			return err
 		}
 	}
-	part := make([]File, len(matches))
-	for i, m := range matches {
-		part[i] = File{Add: m.Add, AllMatch: m.All}
-	}
+	part := live.FilesOf(matches)
 	defer clear(d.found)
 	if err := d.search(ctx, part, d.newProgress(part)); err != nil {
 		return err

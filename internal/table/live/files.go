@@ -52,7 +52,7 @@ func (s *State) find(ctx context.Context, v Version, need *Need, reads []conflic
 		return nil, err
 	}
 	matches, err := s.files.Select(ctx, fileindex.Version{Number: v.Number, TableID: v.Metadata.ID}, program)
-	return filesOf(matches), err
+	return FilesOf(matches), err
 }
 
 // compile compiles reads into a program that also proves that all rows of a file match.
@@ -65,7 +65,8 @@ func (s *State) statsOptions() colstats.Options {
 	return colstats.Options{Allocator: s.o.Commit.Memory, Zone: s.o.Commit.PartitionZone}
 }
 
-func filesOf(matches []fileindex.Match) []params.File {
+// FilesOf returns the files of a selection. It is the inverse of [MatchesOf].
+func FilesOf(matches []fileindex.Match) []params.File {
 	files := make([]params.File, len(matches))
 	for i, m := range matches {
 		files[i] = params.File{Add: m.Add, AllMatch: m.All}

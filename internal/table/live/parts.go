@@ -97,7 +97,7 @@ func (s *State) eachPart(ctx context.Context, v Version, reads []conflict.Read, 
 // trimming returns a visitor that trims the adds after the first part.
 func trimming(need Need, visit PartVisitor) fileindex.PartVisitor {
 	return func(matches []fileindex.Match, first bool) error {
-		part := filesOf(matches)
+		part := FilesOf(matches)
 		if first {
 			return visit(part, first)
 		}
