@@ -48,7 +48,7 @@ func (k planKey) separateCardinality(add *leaf.Node) {
 	add.Children = append(add.Children, cardinality)
 }
 
-// onlyFields returns an add with the leaves that the mode needs, apart from those that no add of the row group has.
+// onlyFields returns an add with the leaves that the mode needs. It omits leaves without a value in the row group.
 func (k planKey) onlyFields(add *leaf.Node) *leaf.Node {
 	path := add.Child("path")
 	root := without(add, func(n *leaf.Node) bool {

@@ -73,7 +73,8 @@ func (c *Checkpoint) columns(ctx context.Context, seen Seen, fields storedadds.F
 	}
 }
 
-// A tally sums up the adds of a scan by row group, even those that a later commit replaces. A nil tally does nothing.
+// A tally sums up the adds of a scan by row group. It includes adds that a later commit replaces. A nil tally does
+// nothing.
 type tally struct {
 	mu      sync.Mutex
 	groups  map[rowGroup]storedadds.Totals

@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
-// Pending selects among files that no commit has yet, such as those that a transaction has written. It treats their
-// actions as a private log in memory, so it decodes each file's statistics once. It isn't safe for concurrent use.
+// Pending selects among the uncommitted files of a transaction. It treats their actions as a private log in memory, so
+// it decodes each file's statistics once. It isn't safe for concurrent use.
 type Pending struct{ commits *recent }
 
 // NewPending returns an empty set of files.

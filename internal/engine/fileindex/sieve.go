@@ -56,7 +56,8 @@ type sifting struct {
 
 // note records the result of a call of the sieve.
 func (s *sifting) note(err error) error {
-	if s.failure = err; err != nil {
+	s.failure = err
+	if err != nil {
 		return errVisitFailed
 	}
 	return nil

@@ -141,7 +141,7 @@ func (m *merge) readOldRows(
 	defer leave()
 	mayKeep := m.mayKeepRows()
 	mayLose := len(m.guarded) > 0 && !v.appendOnly() // such a table refuses to replace a row in any case
-	old := found.rows                                // those that are yet to be read
+	old := found.rows                                // the old rows that are still unread
 	if v.tracksRows() || len(m.inherited) > 0 {
 		found.kept = make([]keptRow, 0, len(old))
 	}

@@ -133,7 +133,7 @@ func (m *merge) memberOf(step int32) int32 {
 	return m.steps[step].member
 }
 
-// playStep applies step s to the new rows of its key, and returns those that are left.
+// playStep applies step s to the new rows of its key, and returns the remaining rows.
 func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []newRow {
 	step := &m.steps[s]
 	counts := &o.counts[step.member]

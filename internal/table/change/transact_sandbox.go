@@ -39,7 +39,7 @@ type Sandbox struct {
 	others  []action.Action
 
 	newFiles *fileindex.Pending // the new files that are still needed; nil until there is one
-	searched map[string]bool    // the paths of those that reads have selected since the last change began
+	searched map[string]bool    // the paths of the new files that were selected since the last change began
 
 	hasNewRows   map[string]bool // by path of each new file: false if it has copies of the version's rows
 	changedTwice bool            // some change deleted or replaced a row that an earlier one wrote

@@ -27,8 +27,8 @@ type answerer struct {
 	w     *bufio.Writer
 
 	waiting  []waitingQuery // for the next scan, in the order of the input
-	searches []*search      // of those that are valid
-	bytes    int            // of their predicates
+	searches []*search      // one for each valid query
+	bytes    int            // of the waiting predicates
 
 	failed     int
 	firstError error
