@@ -134,7 +134,8 @@ func TestQueriesInOneScanGetTheAnswersOfOneScanEach(t *testing.T) {
 		"--checkpoint v2 --row-group 50 --shuffled --dv-share 0.2",
 	} {
 		table := filepath.Join(t.TempDir(), "t")
-		mustRun(t, strings.Fields("gen "+table+" --adds 300 --columns 4 --partitions 5 "+shape)...)
+		flags := strings.Fields("--adds 300 --columns 4 --partitions 5 " + shape)
+		mustRun(t, append([]string{"gen", table}, flags...)...)
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		for _, flag := range []string{"--workers=3", "--verdict", "--count", "--first"} {
 			var predicates, input []string
