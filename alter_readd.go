@@ -47,6 +47,17 @@ func (t *Table) commitAgain(ctx context.Context, txn *Transaction, adds []*Add) 
 	}
 }
 
+// preparationError returns the error of an alteration, given that of a commit that prepares it. The result is never an
+// [OutcomeUnknownError]: the alteration certainly isn't committed, but [Table.Resolve] could report that it has landed.
+func preparationError(err error) error {
+	unknown, ok := errors.AsType[*OutcomeUnknownError](err)
+	if !ok {
+		return err
+	}
+	return errtext.Errorf("deltaskip: the alteration is unfinished, so repeat it: preparing it in version %d: %w",
+		unknown.Version, unknown.Unwrap())
+}
+
 // A readding adds files of a snapshot again, in as many commits as they need. It reads the snapshot once, and follows
 // the log meanwhile. It skips a file that another writer has changed since, because the snapshot's add would undo that
 // change. So its caller looks at a new snapshot afterwards.
@@ -110,7 +121,7 @@ func (r *readding) flush(ctx context.Context) error {
 		r.describe(&r.txn)
 		committed, adds, err := r.table.commitAgain(ctx, &r.txn, r.waiting)
 		if err != nil {
-			return err
+			return preparationError(err)
 		}
 		r.commits++
 		r.lastVersion = committed.Version

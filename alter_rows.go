@@ -196,10 +196,11 @@ func (t *Table) supportRowTracking(ctx context.Context, txn *Transaction) error 
 	err := t.draft(&step, func(d *definition.Draft) error {
 		return d.SetProperties(map[string]string{property.FeaturePrefix + "rowTracking": "supported"})
 	})
-	if err == nil {
-		_, err = t.Commit(ctx, &step)
+	if err != nil {
+		return err
 	}
-	return err
+	_, err = t.Commit(ctx, &step)
+	return preparationError(err)
 }
 
 // numberFiles adds the files of a snapshot again that lack row ids. The committer numbers them.
