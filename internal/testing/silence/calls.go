@@ -24,6 +24,7 @@ type Call struct {
 
 	properties      map[string]string // of the fixture, besides the usual ones
 	largeCheckpoint bool
+	readds          bool // it adds the files of the table again, in several commits: see readding.go
 
 	do      func(context.Context, *run) (answer string, err error)
 	changes bool // the rows or the definition
@@ -100,6 +101,31 @@ func increment(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
 	})
 }
 
+// combine is a transaction whose upsert combines the files of the earlier calls. It goes on if the upsert fails once.
+func combine(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
+	const smallFiles = 16
+	result, err := t.TransactWith(ctx, deltaskip.ChangeOptions{OwnVersion: true}, func(tx *deltaskip.Tx) error {
+		for i := range int64(smallFiles) {
+			if err := tx.Append(ctx, batch(rows(1, 40+i, 80+i)...)); err != nil {
+				return err
+			}
+		}
+		if _, err := tx.Delete(ctx, "id = 40"); err != nil {
+			return err
+		}
+		withinAllFiles := batch(rows(2, 60, 82)...)
+		_, err := tx.Upsert(ctx, withinAllFiles, "id")
+		if err != nil {
+			_, err = tx.Upsert(ctx, withinAllFiles, "id")
+		}
+		return err
+	})
+	if err == nil && result.FilesAdded >= smallFiles {
+		err = fmt.Errorf("the transaction has added %d files", result.FilesAdded)
+	}
+	return result, err
+}
+
 func lookup(ctx context.Context, t table) ([]string, error) {
 	return sortedLines(t.Scan(ctx, deltaskip.Where("id = 3")))
 }
@@ -109,7 +135,7 @@ func appendOne(ctx context.Context, t table) (deltaskip.Committed, error) {
 }
 
 // Calls has every call of an open table that makes requests, and the calls that work on a log.
-var Calls = slices.Concat(lifeCalls, rowCalls, readCalls, definitionCalls, engineCalls)
+var Calls = slices.Concat(lifeCalls, rowCalls, readCalls, definitionCalls, readdingCalls, engineCalls)
 
 var lifeCalls = []Call{
 	{Name: "Open", opens: true, do: func(ctx context.Context, r *run) (string, error) {
@@ -173,6 +199,7 @@ var rowCalls = []Call{
 			return errors.Join(err, tx.Append(ctx, batch(rows(1, 21)...)))
 		})
 	}),
+	write("Transact that combines its files", combine),
 	write("Restore", func(ctx context.Context, t table) (deltaskip.RestoreResult, error) {
 		return t.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(2))})
 	}),

@@ -8,8 +8,9 @@
 //  1. The call ends in time: by its deadline, or by itself if a single request is silent.
 //  2. A call that succeeds has the answer and the effect of the undisturbed run. One that fails has no effect, and one
 //     with an unknown outcome has the effect that Resolve reports. A request that lands later doesn't change that.
+//     The store keeps every file that a commit names.
 //  3. The next call works, and Close returns in its stated time.
 //
 // group_test.go does the same for the members of a conflict.GroupCommitter, in one process and in two.
-// host_test.go plays the calls on a store that panics, or that needs the values of its contexts.
+// host_test.go plays the calls on a store that panics, refuses requests, or needs the values of its contexts.
 package silence

@@ -46,10 +46,13 @@ func newHostStore(files logstore.Store, around around) *hostStore {
 
 func (s *hostStore) Walk(ctx context.Context, skip func(string) bool) iter.Seq2[logstore.Entry, error] {
 	return func(yield func(logstore.Entry, error) bool) {
-		_ = s.around(ctx, storetest.Call{Op: storetest.List}, func() error {
+		err := s.around(ctx, storetest.Call{Op: storetest.List}, func() error {
 			s.Unwrap().(logstore.Walker).Walk(ctx, skip)(yield)
 			return nil
 		})
+		if err != nil {
+			yield(logstore.Entry{}, err)
+		}
 	}
 }
 
@@ -114,23 +117,80 @@ func TestEveryCallInAHost(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 2))
 	for _, call := range allcases.Sample(3, Calls) {
 		t.Run(call.Name, func(t *testing.T) {
-			var fixture *Fixture
-			var want Outcome
-			var cases []Case
-			inBubble(t, Case{}, func(ctx context.Context) (err error) {
-				if fixture, err = NewFixture(ctx, call); err != nil {
-					return err
-				}
-				stage := hostStage(t, fixture, Case{})
-				want, err = stage.Rehearse(withTenant(ctx, "a"), call)
-				cases = stage.Trouble.Cases()
-				return err
-			})
+			fixture, want, cases := rehearseInHost(t, call)
 			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind == Late || c.Kind == Outage })
 			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
 			for _, c := range cases[:allcases.Share(2, len(cases))] {
 				inBubble(t, c, func(ctx context.Context) error {
 					return hostStage(t, fixture, c).Play(withTenant(ctx, "a"), tracingPanics(t, call), want)
+				})
+			}
+		})
+	}
+}
+
+// Resolve must not take a commit that only prepares an alteration for the alteration.
+func TestAlterationsThatLoseTheAnswerToACommit(t *testing.T) {
+	for _, call := range readdingCalls {
+		t.Run(call.Name, func(t *testing.T) {
+			fixture, want, cases := rehearseInHost(t, call)
+			for _, c := range cases {
+				if c.Op == string(storetest.PutIfAbsent) && c.Kind == AnswerLost {
+					inBubble(t, c, func(ctx context.Context) error {
+						return hostStage(t, fixture, c).Play(withTenant(ctx, "a"), call, want)
+					})
+				}
+			}
+		})
+	}
+}
+
+// rehearseInHost is like rehearse for a hostStore, which tells other kinds of requests apart than the bucket.
+func rehearseInHost(t *testing.T, call Call) (fixture *Fixture, want Outcome, cases []Case) {
+	synctest.Test(t, func(t *testing.T) {
+		var err error
+		if fixture, err = NewFixture(t.Context(), call); err != nil {
+			t.Fatal(err)
+		}
+		stage := hostStage(t, fixture, Case{})
+		if want, err = stage.Rehearse(withTenant(t.Context(), "a"), call); err != nil {
+			t.Fatal(err)
+		}
+		cases = stage.Trouble.Cases()
+	})
+	return fixture, want, cases
+}
+
+// refusingStage returns a stage whose store refuses the requests that the case would leave silent.
+func refusingStage(f *Fixture, c Case) Stage {
+	s := stageFor(f, c)
+	s.Deadline = time.Minute // with a deadline, the call may fail
+	s.Troubled = newHostStore(s.Healthy, func(_ context.Context, request storetest.Call, do func() error) error {
+		fate := s.Trouble.Meet(string(request.Op))
+		select {
+		case <-fate.Until: // the outage is over
+		default:
+			if fate.Swallowed || fate.Until != nil {
+				return fmt.Errorf("%s: %w", request.Name, logstore.ErrDenied)
+			}
+		}
+		return do()
+	})
+	return s
+}
+
+// The store refuses one request, or all from that one on.
+func TestEveryChangeOnARefusingStore(t *testing.T) {
+	random := rand.New(rand.NewPCG(*seed, 3))
+	changes := slices.DeleteFunc(slices.Clone(Calls), func(c Call) bool { return !c.changes })
+	for _, call := range allcases.Sample(3, changes) {
+		t.Run(call.Name, func(t *testing.T) {
+			fixture, want, cases := rehearseInHost(t, call)
+			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind == Late || c.Kind == AnswerLost })
+			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
+			for _, c := range cases[:allcases.Share(2, len(cases))] {
+				inBubble(t, c, func(ctx context.Context) error {
+					return refusingStage(fixture, c).Play(ctx, call, want)
 				})
 			}
 		})

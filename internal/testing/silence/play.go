@@ -116,7 +116,11 @@ func (r *run) prepare(ctx context.Context, c Call) (err error) {
 		return err
 	}
 	if !c.opens {
-		if r.table, err = deltaskip.Open(ctx, r.Troubled, troubledOptions); err != nil {
+		o := troubledOptions
+		if c.readds {
+			o.Log.MaxCommitBytes = fewAddsBytes
+		}
+		if r.table, err = deltaskip.Open(ctx, r.Troubled, o); err != nil {
 			return err
 		}
 	}

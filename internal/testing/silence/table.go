@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/base/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -58,8 +59,17 @@ func NewFixture(ctx context.Context, c Call) (*Fixture, error) {
 	}}
 	maps.Copy(d.Properties, c.properties)
 	store := memstore.New()
-	table, err := deltaskip.CreateFor[Row](ctx, store, d, deltaskip.Options{NoChecksums: true})
+	table, err := deltaskip.CreateFor[Row](ctx, store, d, quiet)
 	if err != nil {
+		return nil, err
+	}
+	table.Close()
+	if c.readds {
+		if err := addRoundedFloats(ctx, store); err != nil {
+			return nil, err
+		}
+	}
+	if table, err = deltaskip.Open(ctx, store, deltaskip.Options{NoChecksums: true}); err != nil {
 		return nil, err
 	}
 	var o deltaskip.AppendOptions
@@ -118,7 +128,8 @@ func withTable(ctx context.Context, store logstore.Store, use func(*deltaskip.Ta
 	return use(table)
 }
 
-// stateOf describes the rows and the definition of a table, and counts the markers apart from that.
+// stateOf describes the rows and the definition of a table, and counts the markers apart from that. It fails if the
+// log is unsound.
 func stateOf(ctx context.Context, store logstore.Store) (state string, markers int, err error) {
 	err = withTable(ctx, store, func(table *deltaskip.Table) error {
 		var text strings.Builder
@@ -142,11 +153,54 @@ func stateOf(ctx context.Context, store logstore.Store) (state string, markers i
 			lines = append(lines, fmt.Sprint(f.Name, ":", f.Type))
 		}
 		state = fmt.Sprint(lines, describe(table.Head()))
-		return nil
+		return errors.Join(checkNamedFiles(ctx, store, table.Head().Version), checkReadded(ctx, table))
 	})
 	return state, markers, err
 }
 
 func describe(head *deltalog.Head) string {
-	return fmt.Sprint(head.Metadata.Configuration, slices.Sorted(maps.Keys(head.Domains)))
+	domains := maps.Clone(head.Domains)
+	delete(domains, "delta.rowTracking") // a call that fails may have numbered some files
+	properties := maps.Clone(head.Metadata.Configuration)
+	hasRandomValue := func(key, _ string) bool { return strings.HasPrefix(key, "delta.rowTracking.materialized") }
+	maps.DeleteFunc(properties, hasRandomValue)
+	return fmt.Sprint(properties, slices.Sorted(maps.Keys(domains)))
+}
+
+// checkNamedFiles checks that the store has all files that the commits up to a version have added.
+func checkNamedFiles(ctx context.Context, store logstore.Store, newest int64) error {
+	log := deltalog.Open(store, deltalog.Options{})
+	named := map[string]bool{}
+	for version := range newest + 1 {
+		c, err := log.Commit(ctx, version)
+		if errors.Is(err, logstore.ErrNotFound) { // the call has cleaned the log
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		for _, changes := range c.CDC {
+			named[changes.Path] = true
+		}
+		for add, err := range c.Adds() {
+			if err != nil {
+				return err
+			}
+			named[add.Path] = true
+			if add.DeletionVector == nil {
+				continue
+			}
+			if name, _, err := deletionvector.Path(add.DeletionVector); err == nil { // otherwise it is inline
+				named[name] = true
+			}
+		}
+	}
+	for name := range named {
+		f, err := store.Open(ctx, name)
+		if err != nil {
+			return fmt.Errorf("a commit names %s: %w", name, err)
+		}
+		f.Close()
+	}
+	return nil
 }
