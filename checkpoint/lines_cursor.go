@@ -98,7 +98,7 @@ func (c *cursor) load() (err error) {
 		err = c.col.Lend(&c.e, c.run)
 	case c.picked:
 		err = c.col.Lend(&c.e, c.run)
-		c.e.Rows = append(c.e.Rows, c.wanted[first:c.col.Done()]...)
+		c.e.Rows = c.wanted[first:c.col.Done()]
 	default:
 		err = c.col.LendRows(&c.e, c.run, c.wanted)
 	}

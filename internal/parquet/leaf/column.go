@@ -109,13 +109,15 @@ type Entries struct {
 	Len  int
 	Def  []uint8 // definition levels; empty if all have the maximum
 	Rep  []uint8 // repetition levels; empty if the leaf has no repeated ancestor
-	Rows []int64 // the row of each entry; only LendRows sets them
+	Rows []int64 // the row of each entry; only LendRows sets them, and callers must not change them
 	node *Node
 	n    int            // number of values
 	buf  *memory.Buffer // values of fixed width, little-endian; a boolean takes one byte
 
 	offsets *memory.Buffer // offsets of byte arrays in buf: n+1 int32
 	size    int            // total size of the byte arrays in buf
+
+	ownRows []int64 // buffer for Rows, if a row has several entries
 
 	lends bool // byte arrays are in views instead of buf, see Column.Lend
 	views [][]byte
@@ -141,7 +143,7 @@ func (e *Entries) reset(node *Node, n int, mem memory.Allocator) {
 	e.n = 0
 	e.size = 0
 	e.Def, e.Rep = e.Def[:0], e.Rep[:0]
-	e.Rows = e.Rows[:0]
+	e.Rows = nil
 	e.views = e.views[:0]
 	if e.lends {
 		return
@@ -450,7 +452,6 @@ func (c *Column) readByteArrays(e *Entries, n int) error {
 
 func (c *Column) lendByteArrays(e *Entries, n int) error {
 	e.n += n
-	e.views = slices.Grow(e.views, n)
 	if c.indexed {
 		indexes, err := c.readIndexes(n)
 		if err != nil {
@@ -459,14 +460,17 @@ func (c *Column) lendByteArrays(e *Entries, n int) error {
 		c.lendIndexed(e, indexes)
 		return nil
 	}
-	for range n {
-		v, rest, err := byteArray(c.values)
-		if err != nil {
-			return err
-		}
-		c.values = rest
-		e.views = append(e.views, v)
+	c.scratch = grown(c.scratch[:0], n+1)
+	starts := c.scratch
+	if err := findByteArrays(starts, c.values); err != nil {
+		return err
 	}
+	e.views = grown(e.views, n)
+	views := e.views[len(e.views)-n:]
+	for i := range views {
+		views[i] = c.values[starts[i]+lengthBytes : starts[i+1]]
+	}
+	c.values = c.values[starts[n]:]
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package leaf
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 	"slices"
@@ -10,7 +11,8 @@ import (
 // their values by counting, and drops the rest. For a few rows of large pages, [File.Pick] is faster.
 
 // LendRows is like [Column.Lend], but keeps only the entries of some rows, and sets e.Rows. The rows are counted in the
-// row group, and ascend without repeats. It passes at most n entries, so e may be empty: call [Column.SkipTo] first.
+// row group, and ascend without repeats. e may share their memory. It passes at most n entries, so e may be empty: call
+// [Column.SkipTo] first.
 func (c *Column) LendRows(e *Entries, n int, rows []int64) error {
 	if err := c.needEntries(); err != nil {
 		return err
@@ -35,18 +37,36 @@ func (c *Column) LendRows(e *Entries, n int, rows []int64) error {
 	}
 	c.left -= n
 	c.done += int64(n)
-	if all := rowsWithin(rows, first, n); node.Rep == 0 && len(all) == n { // nothing has to be dropped
-		e.Rows = append(e.Rows, all...)
-		e.Len = n
-		return c.readValues(e, values)
-	}
 	if c.Begun()-first == int64(n) {
-		c.places = e.placeRows(c.places[:0], rowsWithin(rows, first, n), first)
+		e.Rows = rowsWithin(rows, first, n)
+		if len(e.Rows) == n || c.dropOnlyNulls(e, first, values) {
+			e.Len = len(e.Rows)
+			return c.readValues(e, values)
+		}
+		c.places = placeRows(c.places[:0], e.Rows, first)
 	} else { // the first entries may continue the row before
 		c.places = e.placeEntries(c.places[:0], rowsWithin(rows, first-1, n+1), first-1)
 	}
 	e.Len = len(c.places)
 	return c.readSomeValues(e, values, c.keepLevels(e, c.places))
+}
+
+// dropOnlyNulls keeps the levels of e.Rows if these rows have all values of a flat run, and reports whether they do. In
+// a checkpoint, that is so for each field of all adds, whatever actions are between them.
+func (c *Column) dropOnlyNulls(e *Entries, first int64, values int) bool {
+	if e.node.Rep > 0 || len(e.Def) == 0 || len(e.Rows) < values {
+		return false
+	}
+	c.levelBuffer = grown(c.levelBuffer[:0], len(e.Rows))
+	kept := c.levelBuffer
+	for i, row := range e.Rows {
+		kept[i] = e.Def[row-first]
+	}
+	if bytes.Count(kept, []byte{e.node.Def}) < values {
+		return false
+	}
+	e.Def = append(e.Def[:0], kept...)
+	return true
 }
 
 // Begun returns the number of rows that begin among the entries that were read or skipped.
@@ -65,9 +85,8 @@ func rowsWithin(rows []int64, first int64, n int) []int64 {
 	return rows[:to]
 }
 
-// placeRows appends the places of some rows in a run that has one entry for each row from first on. It sets e.Rows.
-func (e *Entries) placeRows(places []int32, rows []int64, first int64) []int32 {
-	e.Rows = append(e.Rows, rows...)
+// placeRows appends the places of some rows in a run that has one entry for each row from first on.
+func placeRows(places []int32, rows []int64, first int64) []int32 {
 	for _, row := range rows {
 		places = append(places, int32(row-first))
 	}
@@ -75,7 +94,9 @@ func (e *Entries) placeRows(places []int32, rows []int64, first int64) []int32 {
 }
 
 // placeEntries is like placeRows, for any run of a repeated leaf. row is the last one that begins before the run.
+// It sets e.Rows.
 func (e *Entries) placeEntries(places []int32, rows []int64, row int64) []int32 {
+	e.ownRows = e.ownRows[:0]
 	for place, level := range e.Rep {
 		row += int64(oneIf(level == 0))
 		if len(rows) > 0 && rows[0] < row {
@@ -83,9 +104,10 @@ func (e *Entries) placeEntries(places []int32, rows []int64, row int64) []int32 
 		}
 		if len(rows) > 0 && rows[0] == row {
 			places = append(places, int32(place))
-			e.Rows = append(e.Rows, row)
+			e.ownRows = append(e.ownRows, row)
 		}
 	}
+	e.Rows = e.ownRows
 	return places
 }
 

@@ -108,6 +108,57 @@ func TestLendRowsKeepsTheWantedEntries(t *testing.T) {
 	}
 }
 
+// The adds of a checkpoint are such rows for most of their leaves.
+func TestRowsWithAllValuesAreLentWithoutLists(t *testing.T) {
+	for name, props := range writers() {
+		t.Run(name, func(t *testing.T) {
+			f, chunks := firstChunks(t, oddFile(t, 600, 0.3, props...))
+			checked := 0
+			for _, chunk := range chunks {
+				if chunk.Node.Rep == 0 && chunk.Node.Def > 0 {
+					checkRowsWithAllValues(t, f, chunk)
+					checked++
+				}
+			}
+			if checked == 0 {
+				t.Error("the file has no flat leaf with NULLs")
+			}
+		})
+	}
+}
+
+// checkRowsWithAllValues reads the rows of a flat leaf that have a value, and some that have none.
+func checkRowsWithAllValues(t *testing.T, f *File, chunk Chunk) {
+	t.Helper()
+	mem := arrowtest.Allocator(t)
+	all, err := readOurs(f, chunk.Group, chunk.Node.Leaf, 100, mem)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []int64
+	for row, x := range all {
+		if x.def == chunk.Node.Def || row%3 == 0 {
+			rows = append(rows, int64(row))
+		}
+	}
+	got, err := lendRows(f, chunk, 100, rows, mem)
+	if want := entriesOfRows(t, f, chunk, rows); err != nil || !slices.Equal(got, want) {
+		t.Errorf("%s: %d entries, want %d: %v", chunk.Node, len(got), len(want), err)
+	}
+
+	c := f.Column(chunk, mem)
+	defer c.Close()
+	c.places = nil // an earlier column may have left its buffer
+	var e Entries
+	defer e.Release()
+	if err := c.LendRows(&e, 100, rows); err != nil {
+		t.Fatal(err)
+	}
+	if len(c.places) > 0 || &e.Rows[0] != &rows[0] {
+		t.Errorf("%s: the rows were copied, or %d places were listed", chunk.Node, len(c.places))
+	}
+}
+
 // The middle of the chunk is destroyed after the first reader, so a second one fails if it passes these pages again.
 func TestRowsWithoutAnIndexAreCountedOnce(t *testing.T) {
 	data := oddFile(t, 4*landmarkEntries, 0.3, parquet.WithDataPageSize(200), parquet.WithBatchSize(100))
