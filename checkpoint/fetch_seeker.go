@@ -105,6 +105,9 @@ func (s *seeker) pathAt(row int64) ([]byte, error) {
 
 // vectorAt is like pathAt, for the unique id of the deletion vector. It is empty if the add has none.
 func (s *seeker) vectorAt(row int64) ([]byte, error) {
+	if s.storageType == nil && s.pathOrInlineDV == nil && s.offset == nil { // no add of the row group has one
+		return nil, nil
+	}
 	for _, c := range [...]*cursor{s.storageType, s.pathOrInlineDV, s.offset} {
 		if c == nil {
 			continue

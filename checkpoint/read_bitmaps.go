@@ -63,3 +63,18 @@ func firstNumbers(n int) []int {
 	numbers.Store(&first)
 	return first
 }
+
+// firstNumbersBut is like firstNumbers, but leaves out some numbers, which ascend.
+func firstNumbersBut(n int, others []int) []int {
+	all := firstNumbers(n)
+	if len(others) == 0 {
+		return all
+	}
+	rest := make([]int, 0, n-len(others))
+	from := 0
+	for _, other := range others {
+		rest = append(rest, all[from:other]...)
+		from = other + 1
+	}
+	return append(rest, all[from:]...)
+}

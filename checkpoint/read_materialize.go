@@ -127,12 +127,12 @@ func (p *piece) readPaths(left *survivors, r *seeker) (arrow.Array, error) {
 	return paths.NewArray(), nil
 }
 
-// eachLive visits the adds in some rows that Seen doesn't report, and returns their indexes. vectors is nil unless the
-// seeker has read the deletion vectors of these rows before.
+// eachLive visits the adds in some rows that Seen doesn't report, and returns their indexes, which the caller must not
+// change. vectors is nil unless the seeker has read the deletion vectors of these rows before.
 func (p *piece) eachLive(
 	rows []int64, r *seeker, vectors *storedadds.Sparse[*action.DeletionVector], visit func(i int, path []byte) error,
 ) (live []int, _ error) {
-	live = make([]int, 0, len(rows))
+	var dead []int // they are few
 	pathBytes := 0
 	for i, row := range rows {
 		path, err := r.pathAt(row)
@@ -150,6 +150,7 @@ func (p *piece) eachLive(
 				return nil, err
 			}
 			if seen(path, vector) {
+				dead = append(dead, i)
 				continue
 			}
 		}
@@ -157,12 +158,11 @@ func (p *piece) eachLive(
 		if pathBytes > maxBatchText {
 			return nil, r.path.fail(corrupt("paths of more than %d bytes in one batch", maxBatchText))
 		}
-		live = append(live, i)
 		if err := visit(i, path); err != nil {
 			return nil, err
 		}
 	}
-	return live, nil
+	return firstNumbersBut(len(rows), dead), nil
 }
 
 // pathBytes returns the memory of an average path, by the footer.

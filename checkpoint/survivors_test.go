@@ -3,6 +3,7 @@ package checkpoint_test
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"reflect"
 	"runtime"
@@ -265,6 +266,36 @@ func TestListedFilesShareSmallAllocations(t *testing.T) {
 	runtime.KeepAlive(kept)
 	if pinned := with - reachableBytes(); pinned > 64<<10 {
 		t.Errorf("one file keeps %d bytes alive", pinned)
+	}
+}
+
+// A table nearly always has later commits, so each count asks Seen about each path.
+func TestLiveAddsAreNotListed(t *testing.T) {
+	const (
+		rows      = 30_000
+		listBytes = 8 * rows
+	)
+	add := group("path", arrow.BinaryTypes.String, "size", arrow.PrimitiveTypes.Int64)
+	store := storeOfKinds(t, add, slices.Repeat([]string{`"size":1`}, rows))
+	c := opened(t, byArrow(t, store, rows, parquet.WithDictionaryDefault(false), parquet.WithDataPageSize(4<<10)))
+	allocated := func(seen checkpoint.Seen) int64 {
+		least := int64(math.MaxInt64)
+		for range 20 { // a pass that finds all its buffers in the pools decides
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			totals, err := storedadds.Sum(replayOps.Columns(c, t.Context(), seen, storedadds.Size))
+			runtime.ReadMemStats(&after)
+			if err != nil || totals.Bytes != rows {
+				t.Fatal(totals, err)
+			}
+			least = min(least, int64(after.TotalAlloc-before.TotalAlloc))
+		}
+		return least
+	}
+	more := allocated(func(_, _ []byte) bool { return false }) - allocated(nil)
+	t.Logf("the paths take %d bytes", more)
+	if more >= listBytes {
+		t.Errorf("want less than a list of the adds, which has %d", listBytes)
 	}
 }
 
