@@ -118,7 +118,8 @@ func (c *compactor) worthClustering(files []*file) bool {
 	return slices.ContainsFunc(files, c.isUnclustered) && (len(files) > 1 || !files[0].small)
 }
 
-// split splits the files of a partition into groups that are worth merging. They have old files before new ones.
+// split splits the files of a partition into groups that are worth merging. They have old files before new ones,
+// and share the memory of the list.
 func (c *compactor) split(files []*file) (groups []*group) {
 	// The last group of a divided partition goes to the next part. So a call has the groups that it would have in one.
 	carriesOn := !c.automatic && len(files) > 0 && c.part.leavesRest(files[0].partition.key)
@@ -140,12 +141,12 @@ func (c *compactor) split(files []*file) (groups []*group) {
 		}
 		sources, live = nil, 0
 	}
-	for _, f := range files {
+	for i, f := range files {
 		size := f.bytes()
 		if live+size > most && len(sources) > 0 || len(sources) == c.mostFiles {
 			finish()
 		}
-		sources = append(sources, f)
+		sources = slices.Clip(files[i-len(sources) : i+1])
 		live += size
 	}
 	if carriesOn && sources[0] != files[0] {

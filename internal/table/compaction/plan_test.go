@@ -63,6 +63,24 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestAGroupTakesOneAllocation(t *testing.T) {
+	const (
+		groups   = 200
+		perGroup = 20
+	)
+	c := &compactor{o: Options{TargetBytes: perGroup}, part: &part{}, mostFiles: commitFiles(nil)}
+	p := &partition{}
+	files := make([]*file, groups*perGroup)
+	for i := range files {
+		files[i] = &file{size: 1, modified: int64(i), small: true, partition: p, details: noDetails}
+	}
+	var planned []*group
+	allocations := testing.AllocsPerRun(1, func() { planned = c.split(files) })
+	if len(planned) != groups || allocations > 1.5*groups {
+		t.Errorf("%.0f allocations for %d groups", allocations, len(planned))
+	}
+}
+
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]int64{
 		"104857600": 100 << 20, "100mb": 100 << 20, " 1 GB ": 1 << 30, "2k": 2048, "7b": 7, "": 0, "x": 0, "-1": 0,

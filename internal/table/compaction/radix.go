@@ -9,6 +9,9 @@ import (
 )
 
 // A radixSorter orders normalized keys by their bytes, eight at a time. It keeps its buffers from call to call.
+//
+// Unlike package radix, it keeps the order of equal keys. Restoring that order after radix.RankTexts would make a sort
+// of numbers take up to twice as long.
 type radixSorter struct {
 	keys             *keyList
 	entries, scratch []entry
