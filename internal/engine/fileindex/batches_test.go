@@ -272,6 +272,39 @@ func (h *history) streamedFiles() (counts []int) {
 	return counts
 }
 
+// A visitor may read another table, whose damage must not make the selection begin again.
+func TestAVisitorsErrorIsNoDamageOfTheCheckpoint(t *testing.T) {
+	h := newHistory(t, 1)
+	h.addOddFiles()
+	h.checkpoint()
+	s := must(h.log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
+	defer s.Close()
+	p := h.questionOn(s, "true").program
+	failure := fmt.Errorf("another table: %w", checkpoint.ErrCorrupt)
+	var calls int
+	fail := func() error {
+		calls++
+		return failure
+	}
+	sift := func(settle func(*Batch) ([]int, error)) error {
+		sieve := Sieve{Fields: storedadds.Rows, Reset: func() {}, Settle: settle}
+		sieve.Visit = func([]Match) error { return fail() }
+		return Sift(t.Context(), s, p, colstats.Options{}, sieve)
+	}
+	for name, run := range map[string]func() error{
+		"parts": func() error {
+			return ScanParts(t.Context(), s, p, colstats.Options{}, func([]Match, bool) error { return fail() })
+		},
+		"settling": func() error { return sift(func(*Batch) ([]int, error) { return nil, fail() }) },
+		"visiting": func() error { return sift(func(*Batch) ([]int, error) { return []int{0}, nil }) },
+	} {
+		calls = 0
+		if err := run(); err != failure || calls != 1 {
+			t.Errorf("%s: %v, after %d calls", name, err, calls)
+		}
+	}
+}
+
 // Each stretch of the checkpoint is overwritten in turn. The commits are all there, so the answer is always right.
 func TestColumnsSurviveADamagedCheckpoint(t *testing.T) {
 	h := newHistory(t, 1)

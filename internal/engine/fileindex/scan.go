@@ -21,12 +21,11 @@ type Match struct {
 	All bool // every row of the file matches. It needs a program with verdicts
 }
 
-// A survivor is a file that a program has kept.
+// A survivor is a file that a program has kept in an index.
 type survivor struct {
 	add *action.Add
 	all bool
 
-	// Only an index sets the rest.
 	line     []byte // while add is nil
 	key      key
 	added    int64 // the version; 0 for a file of the checkpoint
@@ -64,24 +63,34 @@ func collectIn(all *[]Match) PartVisitor {
 	}
 }
 
+// A Shield keeps the error of a visitor away from the selection that calls it, where it could pass for damage of the
+// checkpoint or for a failure of the store.
+type Shield struct {
+	Err error // of the last visit
+}
+
 var errVisitFailed = errors.New("the visitor has failed")
+
+// hide records the result of a visit, and returns what the selection may see of it.
+func (s *Shield) hide(err error) error {
+	s.Err = err
+	if err != nil {
+		return errVisitFailed
+	}
+	return nil
+}
 
 // ScanParts is like [Scan], but visits the files in parts, so that its memory doesn't grow with their number.
 func ScanParts(
 	ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, visit PartVisitor,
 ) error {
-	var failure error // of visit, which must not pass for damage of the checkpoint
-	guarded := func(part []Match, first bool) error {
-		if failure = visit(part, first); failure != nil {
-			return errVisitFailed
-		}
-		return nil
-	}
+	var shield Shield
+	shielded := func(part []Match, first bool) error { return shield.hide(visit(part, first)) }
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error { // damage may show only when adds are read
 		files := prunedBatches(ctx, s, p, deltalog.BatchOptions{Stats: o}, storedadds.Request{Fields: storedadds.Whole})
-		return visitSurvivors(ctx, p, files, guarded)
+		return visitSurvivors(ctx, p, files, shielded)
 	})
-	return cmp.Or(failure, err)
+	return cmp.Or(shield.Err, err)
 }
 
 // ScanPaths is like [Scan], for callers that need only the paths. These cost a hundredth of whole adds.
@@ -161,72 +170,68 @@ func eachKept(
 	return err
 }
 
-// visitSurvivors runs a program on a stream. It reads the adds of each part together, unless the stream has decoded
-// them.
+// visitSurvivors runs a program on a stream, and visits the files that it keeps.
 func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, visit PartVisitor) error {
-	var survivors []survivor
-	var selections []colstats.Selection
+	var part nextPart
 	parts := 0
-	endPart := func() error {
-		if err := readAdds(ctx, survivors, selections...); err != nil {
-			return err
-		}
-		part := matchesOf(survivors)
-		survivors = nil
-		selections = nil
+	visitNext := func(matches []Match) error {
 		parts++
-		return visit(part, parts == 1)
+		return visit(matches, parts == 1)
 	}
-	err := eachKept(ctx, p, files, func(b *colstats.Batch, rows []int, r vectorized.Result) error {
-		if len(survivors) >= PartFiles {
-			if err := endPart(); err != nil {
+	err := eachKept(ctx, p, files, func(facts *colstats.Batch, rows []int, r vectorized.Result) error {
+		if len(part.files) >= PartFiles {
+			if err := part.end(ctx, visitNext); err != nil {
 				return err
 			}
 		}
-		var unread colstats.Selection
-		survivors, unread = appendSurvivors(survivors, b, rows, r)
-		selections = append(selections, unread)
+		b := &Batch{Columns: batchOps.Columns(facts), Facts: facts, result: &r}
+		if b.Columns == nil {
+			b.Columns = &storedadds.Columns{Len: len(rows), Places: rows}
+		}
+		b.KeepRows(r.May)
+		part.add(b)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return endPart()
+	return part.end(ctx, visitNext)
 }
 
-// appendSurvivors appends some rows of a batch. It also selects those whose adds the stream hasn't decoded.
-func appendSurvivors(
-	survivors []survivor, facts *colstats.Batch, rows []int, r vectorized.Result,
-) ([]survivor, colstats.Selection) {
-	b := &Batch{Columns: batchOps.Columns(facts), Facts: facts, result: &r}
-	if b.Columns == nil {
-		b.Columns = &storedadds.Columns{Len: len(rows), Places: rows}
-	}
-	b.KeepRows(r.May)
-	survivors = slices.Grow(survivors, b.Len)
+// A nextPart collects files, so that the adds which their stream hasn't decoded are read together.
+type nextPart struct {
+	files  []Match // some lack their adds
+	unread []colstats.Selection
+}
+
+// add appends the files of a batch.
+func (p *nextPart) add(b *Batch) {
+	p.files = slices.Grow(p.files, b.Len)
 	var unread []int
 	for i := range b.Len {
 		add := storedadds.Sparse[*action.Add](b.Adds).At(i)
 		if add == nil {
 			unread = append(unread, i)
 		}
-		survivors = append(survivors, survivor{add: add, all: b.Verdict(i) == vectorized.All})
+		p.files = append(p.files, Match{Add: add, All: b.Verdict(i) == vectorized.All})
 	}
-	return survivors, b.selectAdds(unread)
+	p.unread = append(p.unread, b.selectAdds(unread))
 }
 
-// readAdds sets the adds of the survivors that have none. unread selects these.
-func readAdds(ctx context.Context, survivors []survivor, unread ...colstats.Selection) error {
-	adds, err := selectionOps.Decode(ctx, unread)
+// end reads the missing adds, visits the files, and begins an empty part.
+func (p *nextPart) end(ctx context.Context, visit func([]Match) error) error {
+	adds, err := selectionOps.Decode(ctx, p.unread)
 	if err != nil {
 		return err
 	}
-	for i := range survivors {
-		if s := &survivors[i]; s.add == nil {
-			s.add, adds = adds[0], adds[1:]
+	files := p.files
+	*p = nextPart{}
+	for i := range files {
+		if files[i].Add == nil {
+			files[i].Add, adds = adds[0], adds[1:]
 		}
 	}
-	return nil
+	return visit(files)
 }
 
 // matchesOf returns the matches for survivors that have their adds.

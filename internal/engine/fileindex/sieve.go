@@ -29,67 +29,47 @@ type Sieve struct {
 // sieve is returned as it is.
 func Sift(ctx context.Context, s *deltalog.Snapshot, p *vectorized.Program, o colstats.Options, sieve Sieve) error {
 	o.Lines = true
-	var failure error // of the sieve, which must not pass for damage of the checkpoint
+	var shield Shield
+	sieve = sieve.Behind(&shield)
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		sieve.Reset()
-		pass := &sifting{sieve: sieve}
-		take := func(b *Batch) error { return pass.take(ctx, b) }
 		request := storedadds.Request{Fields: sieve.Fields, ToEnd: true}
-		err := visitBatches(ctx, p, prunedBatches(ctx, s, p, deltalog.BatchOptions{Stats: o}, request), take)
-		if err == nil {
-			err = pass.endPart(ctx)
-		}
-		failure = pass.failure
-		return err
+		return sieve.passStream(ctx, p, prunedBatches(ctx, s, p, deltalog.BatchOptions{Stats: o}, request))
 	})
-	return cmp.Or(failure, err)
+	return cmp.Or(shield.Err, err)
 }
 
-// A sifting is one pass of a sieve over a snapshot.
-type sifting struct {
-	sieve   Sieve
-	failure error // of the sieve
-
-	unsettled []survivor // without their adds, which are read together
-	unread    []colstats.Selection
+// Behind returns a sieve that leaves its errors in a shield.
+func (s Sieve) Behind(shield *Shield) Sieve {
+	shielded := s
+	shielded.Settle = func(b *Batch) ([]int, error) {
+		unsettled, err := s.Settle(b)
+		return unsettled, shield.hide(err)
+	}
+	shielded.Visit = func(part []Match) error { return shield.hide(s.Visit(part)) }
+	return shielded
 }
 
-// note records the result of a call of the sieve.
-func (s *sifting) note(err error) error {
-	s.failure = err
-	if err != nil {
-		return errVisitFailed
-	}
-	return nil
-}
-
-func (s *sifting) take(ctx context.Context, b *Batch) error {
-	defer b.Recycle()
-	files, err := s.sieve.Settle(b)
-	if err != nil || len(files) == 0 {
-		return s.note(err)
-	}
-	for _, file := range files {
-		s.unsettled = append(s.unsettled, survivor{all: b.Verdict(file) == vectorized.All})
-	}
-	s.unread = append(s.unread, b.selectAdds(files))
-	if len(s.unsettled) < PartFiles {
-		return nil
-	}
-	return s.endPart(ctx)
-}
-
-func (s *sifting) endPart(ctx context.Context) error {
-	if len(s.unsettled) == 0 {
-		return nil
-	}
-	if err := readAdds(ctx, s.unsettled, s.unread...); err != nil {
+// passStream passes the files that a program keeps of a stream through the sieve.
+func (s Sieve) passStream(ctx context.Context, p *vectorized.Program, files batches) error {
+	s.Reset()
+	var part nextPart
+	err := visitBatches(ctx, p, files, func(b *Batch) error {
+		defer b.Recycle()
+		unsettled, err := s.Settle(b)
+		if err != nil || len(unsettled) == 0 {
+			return err
+		}
+		b.Keep(unsettled)
+		part.add(b)
+		if len(part.files) < PartFiles {
+			return nil
+		}
+		return part.end(ctx, s.Visit)
+	})
+	if err != nil || len(part.files) == 0 {
 		return err
 	}
-	part := matchesOf(s.unsettled)
-	s.unsettled = nil
-	s.unread = nil
-	return s.note(s.sieve.Visit(part))
+	return part.end(ctx, s.Visit)
 }
 
 // Pass passes files that are in memory through the sieve.

@@ -51,19 +51,10 @@ func (t *Table) SiftFor(
 		}
 		return sieve.Pass(MatchesOf(files))
 	}
-	var failure error
-	watched := sieve
-	watched.Settle = func(b *fileindex.Batch) (unsettled []int, _ error) {
-		unsettled, failure = sieve.Settle(b)
-		return unsettled, failure
-	}
-	watched.Visit = func(part []fileindex.Match) error {
-		failure = sieve.Visit(part)
-		return failure
-	}
-	err := s.Sift(ctx, VersionOf(txn), reads, watched)
-	if failure != nil || err == nil {
-		return failure
+	var shield fileindex.Shield
+	err := s.Sift(ctx, VersionOf(txn), reads, sieve.Behind(&shield))
+	if shield.Err != nil || err == nil {
+		return shield.Err
 	}
 	return selectionFailure(err)
 }
