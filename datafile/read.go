@@ -207,8 +207,8 @@ func (r *fileReader) chooseColumns() error {
 		if err != nil {
 			return err
 		}
-		i := indexOf(r.t.columns, name)
-		if i < 0 { // as in ArrowSchema, the column is left out, unless that would lose values
+		positions := r.t.arrow.FieldIndices(c.Field.Name)
+		if len(positions) == 0 { // as in ArrowSchema, the column is left out, unless that would lose values
 			node, err := r.File.Child(r.File.Root, c.Field)
 			if err == nil && (r.o.Columns != nil || node != nil && c.Type.Kind != schema.Void) {
 				err = fmt.Errorf("the column has type %s, which Arrow lacks", c.Type)
@@ -218,6 +218,7 @@ func (r *fileReader) chooseColumns() error {
 			}
 			continue
 		}
+		i := positions[0]
 		if r.o.Stored && c.Partition && !slices.Contains(r.t.fileColumns, i) {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/goccy/go-json"
@@ -46,15 +45,6 @@ func TypeFromArrow(t arrow.DataType) (Type, error) {
 	return converted, nil
 }
 
-// leastFold returns the least of the characters that [strings.EqualFold] takes for r.
-func leastFold(r rune) rune {
-	least := r
-	for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
-		least = min(least, other)
-	}
-	return least
-}
-
 func fromArrowFields(from []arrow.Field, path []string) ([]*Field, error) {
 	fields := make([]*Field, len(from))
 	seen := make(map[string]string, len(from)) // names, by their folded forms
@@ -66,7 +56,7 @@ func fromArrowFields(from []arrow.Field, path []string) ([]*Field, error) {
 		if a.Name == "" {
 			return fail("it has no name")
 		}
-		folded := strings.Map(leastFold, a.Name)
+		folded := fold(a.Name)
 		if other, twice := seen[folded]; twice {
 			return fail("%s has the same name in another letter case: rename one of them", other)
 		}

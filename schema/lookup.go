@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/deltaskip/deltaskip/internal/base/edits"
 )
@@ -46,21 +47,14 @@ func (t *Table) Lookup(path ...string) (*Column, error) {
 	fields := t.Fields
 	var parent *Column
 	for i, name := range path {
-		var found *Field
-		var matches []string
-		for _, f := range fields {
-			if strings.EqualFold(f.Name, name) {
-				found = f
-				matches = append(matches, QuoteName(f.Name))
-			}
+		named := t.named(parent, fields, name)
+		if len(named) == 0 {
+			return nil, &LookupError{Path: path, At: i, Parent: parent, Suggestions: suggestions(fields, name)}
 		}
-		if len(matches) != 1 {
-			e := &LookupError{Path: path, At: i, Parent: parent, Matches: matches}
-			if found == nil {
-				e.Suggestions = suggestions(fields, name)
-			}
-			return nil, e
+		if len(named) > 1 {
+			return nil, &LookupError{Path: path, At: i, Parent: parent, Matches: quoteNames(named)}
 		}
+		found := named[0]
 		parent = t.column(parent, found)
 		fields = nil
 		if found.Type.Kind == Struct {
@@ -71,6 +65,45 @@ func (t *Table) Lookup(path ...string) (*Column, error) {
 		return nil, &LookupError{}
 	}
 	return parent, nil
+}
+
+// named returns those fields of a parent that have a name, in any letter case. It indexes the fields on the first call,
+// because reading a file looks up each of its columns.
+func (t *Table) named(parent *Column, fields []*Field, name string) []*Field {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	byName, ok := t.byName[parent]
+	if !ok {
+		byName = make(map[string][]*Field, len(fields))
+		for _, f := range fields {
+			folded := fold(f.Name)
+			byName[folded] = append(byName[folded], f)
+		}
+		if t.byName == nil {
+			t.byName = map[*Column]map[string][]*Field{}
+		}
+		t.byName[parent] = byName
+	}
+	return byName[fold(name)]
+}
+
+// fold returns the same text for two names if, and only if, [strings.EqualFold] takes them for equal.
+func fold(name string) string { return strings.Map(leastFold, name) }
+
+// leastFold returns the least of the characters that [strings.EqualFold] takes for r.
+func leastFold(r rune) rune {
+	least := r
+	for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+		least = min(least, other)
+	}
+	return least
+}
+
+func quoteNames(fields []*Field) (names []string) {
+	for _, f := range fields {
+		names = append(names, QuoteName(f.Name))
+	}
+	return names
 }
 
 // column returns the *Column of a field under its parent. There is only one for each field.

@@ -94,7 +94,8 @@ type Table struct {
 	// delta.dataSkippingStringPrefixLength, but at most 32.
 	StringPrefixLength int
 
-	mu      sync.Mutex // guards columns
+	mu      sync.Mutex                      // guards the maps
+	byName  map[*Column]map[string][]*Field // the fields of each parent, by their folded names
 	columns map[columnKey]*Column
 }
 

@@ -372,3 +372,16 @@ func FuzzParseType(f *testing.F) {
 		}
 	})
 }
+
+func TestLookupFoldsNamesAsEqualFoldDoes(t *testing.T) {
+	names := []string{"k", "K", "\u212a", "s", "\u017f", "ß", "ss", "\u1e9e", "σ", "ς", "i", "İ", "ı", "\xff", "\ufffd"}
+	for _, stored := range names {
+		table := &Table{Fields: []*Field{{Name: "other"}, {Name: stored}}}
+		for _, asked := range names {
+			c, err := table.Lookup(asked)
+			if found := err == nil && c.Field == table.Fields[1]; found != strings.EqualFold(stored, asked) {
+				t.Errorf("looking up %q beside %q: %v", asked, stored, err)
+			}
+		}
+	}
+}
