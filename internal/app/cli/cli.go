@@ -11,7 +11,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +67,7 @@ func execute(ctx context.Context, a *base.App, args []string) int {
 	case errors.Is(err, base.ErrConflict):
 		return exitConflict
 	case ctx.Err() != nil && !errors.Is(err, conflict.ErrOutcomeUnknown): // that error says what to look for
-		fmt.Fprintf(stderr, "deltaskip: interrupted: %s\n", cmp.Or(a.Changed, base.Unchanged))
+		fmt.Fprintf(stderr, "deltaskip: interrupted: %s\n", a.ChangesSoFar())
 		return exitError
 	case errors.As(err, &usage):
 		fmt.Fprintf(stderr, "deltaskip: %s (see deltaskip %s--help)\n", base.OneLine(err), commandPrefix(root, args))

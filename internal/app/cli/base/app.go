@@ -14,6 +14,7 @@ import (
 	"runtime/pprof"
 	"runtime/trace"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -28,9 +29,10 @@ type App struct {
 	Raw, rawErr    io.Writer     // under stdout and stderr, for binary output, colours and progress bars
 	OutputFile     *outputFile   // of -o; nil without it
 	Answers        *bufio.Reader // nil if standard input is no terminal
-	// Changed is what the command has changed so far, for the message after an interrupt; empty for nothing.
-	Changed string
-	noted   []string // by note
+	// Changed is what the command has changed so far, in its own words: see [App.ChangesSoFar].
+	Changed          string
+	mayHaveCommitted atomic.Bool
+	noted            []string // by note
 
 	Format, Zone, Output            string
 	asJSON                          bool
@@ -62,6 +64,18 @@ func NewApp(open OpenStore, byName OpenInCatalog, terminal io.Reader, stdout, st
 	}
 	a.open = a.withNotice(a.withCache(a.withCatalogs(open, byName)))
 	return a
+}
+
+// ChangesSoFar tells the user what an interrupted command leaves behind. Some calls of the library commit in steps, so
+// the table may have changed although the call has failed.
+func (a *App) ChangesSoFar() string {
+	if a.Changed != "" {
+		return a.Changed
+	}
+	if a.mayHaveCommitted.Load() {
+		return "the change is unfinished, and its first steps may be committed: run the command again"
+	}
+	return Unchanged
 }
 
 // An ExitStatus is the exit code of a program that a command has run. The command ends with the same code.

@@ -2,6 +2,7 @@ package base
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -113,14 +114,23 @@ func (s *Steps) End() {
 	}
 }
 
-// commitNotices says once why a command doesn't commit.
+// commitNotices says once why a command doesn't commit, and notes whether it may have.
 type commitNotices struct {
-	to     io.Writer
+	app    *App
 	paused sync.Once
 }
 
 func (n *commitNotices) Observe(_ context.Context, event conflict.Event) {
-	if e, ok := event.(conflict.Waited); ok && e.Paused {
-		n.paused.Do(func() { fmt.Fprintln(n.to, "Waiting, because the table is paused by deltaskip pause.") })
+	switch e := event.(type) {
+	case conflict.Waited:
+		if e.Paused {
+			n.paused.Do(func() {
+				fmt.Fprintln(n.app.Stderr, "Waiting, because the table is paused by deltaskip pause.")
+			})
+		}
+	case conflict.Finished:
+		if e.Err == nil || errors.Is(e.Err, conflict.ErrOutcomeUnknown) {
+			n.app.mayHaveCommitted.Store(true)
+		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func TestACommandSaysOnceThatItWaitsForAPause(t *testing.T) {
 	var said strings.Builder
-	notices := &commitNotices{to: &said}
+	notices := &commitNotices{app: &App{Stderr: &said}}
 	notices.Observe(t.Context(), conflict.Waited{})
 	notices.Observe(t.Context(), conflict.Waited{Paused: true})
 	notices.Observe(t.Context(), conflict.Waited{Paused: true})

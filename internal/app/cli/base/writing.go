@@ -216,7 +216,7 @@ func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writabl
 		MaxMemoryBytes: a.Limits.MaxMemoryBytes,
 	}
 	o.Commit.SkipProbe = w.DryRun
-	o.Commit.Observer = &commitNotices{to: a.Stderr}
+	o.Commit.Observer = &commitNotices{app: a}
 	table, err := live.Open(ctx, store, o)
 	if err != nil {
 		return nil, errors.Join(Explain(name, err), store.Close())
