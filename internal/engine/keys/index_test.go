@@ -109,9 +109,11 @@ func TestDifferentKeysHaveDifferentDigests(t *testing.T) {
 	const uuid = "0a1b2c3d-0000-4000-8000-00000000000f"
 	packed, _ := packUUID([]byte(uuid))
 	seen := map[digest]string{}
-	for _, key := range []string{
-		"", "\x00", "a", "a\x00", uuid, strings.ToUpper(uuid), string(packed[:]), uuid[:35] + "g",
-	} {
+	keys := []string{"", "\x00", "a", "a\x00", uuid, strings.ToUpper(uuid), string(packed[:]), uuid[:34], uuid + "00"}
+	for i := range uuid {
+		keys = append(keys, uuid[:i]+"g"+uuid[i+1:])
+	}
+	for _, key := range keys {
 		d := digestOf([]byte(key))
 		if other, ok := seen[d]; ok {
 			t.Errorf("%q and %q have one digest", key, other)
@@ -120,6 +122,20 @@ func TestDifferentKeysHaveDifferentDigests(t *testing.T) {
 	}
 	if digestOf([]byte(uuid)).kind != uuidKey {
 		t.Error("a UUID is hashed")
+	}
+	if digestOf([]byte(uuid[:34])).kind != hashedKey {
+		t.Error("the beginning of a UUID is packed")
+	}
+}
+
+func TestOneHashedKeyMakesAJoinUncertain(t *testing.T) {
+	short := digestOf([]byte("short"))
+	hashed := digestOf([]byte(strings.Repeat("long ", 20)))
+	for _, digests := range [][]digest{{short, hashed}, {hashed, short}} {
+		x := newIndex(len(digests)).add(digests).finish()
+		if matches, certain := x.join(x); certain || len(matches) != len(digests) {
+			t.Errorf("%v has the matches %v, certain: %t", digests, matches, certain)
+		}
 	}
 }
 

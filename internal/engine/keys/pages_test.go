@@ -32,7 +32,10 @@ import (
 func openTwice(t rapid.TB, s *Search, data rows.Data, use func(context.Context, *keyFile) error) {
 	t.Helper()
 	ctx := context.Background()
-	add := &action.Add{Path: "00000000-0000-4000-8000-000000000000.parquet"}
+	add := &action.Add{
+		Path:            "00000000-0000-4000-8000-000000000000.parquet",
+		PartitionValues: map[string]*string{"tenant": new("7")}, // for a table that has this partition column
+	}
 	contents, err := io.ReadAll(io.NewSectionReader(data, 0, data.Size()))
 	store := &storetest.Mem{}
 	if err = errors.Join(err, store.Put(ctx, add.Path, contents)); err != nil {
@@ -211,6 +214,61 @@ func TestNeitherNaNNorNullsKeepPagesFromBeingExcluded(t *testing.T) {
 	s, _ := searchFor(t, table, []string{"weight", "id"}, given, mem)
 	if compared := checkPages(t, s, writeParquet(t, fields, data), []Match{{Row: 500}}); compared > 16 {
 		t.Errorf("%d rows were compared", compared)
+	}
+}
+
+// The file lacks the column tenant. Either the log has its value, or it is NULL.
+func TestPagesOfAFileThatLacksAKeyColumn(t *testing.T) {
+	mem := arrowtest.Allocator(t)
+	longs := func(values ...int64) arrow.Array {
+		b := array.NewInt64Builder(mem)
+		defer b.Release()
+		b.AppendValues(values, nil)
+		return b.NewArray()
+	}
+	ids := make([]int64, 100)
+	for i := range ids {
+		ids[i] = int64(i)
+	}
+	data := []arrow.Array{longs(ids...)}
+	given := []arrow.Array{longs(7, 8), longs(20, 90)}
+	defer releaseAll(slices.Concat(data, given))
+	file := writeParquet(t, []arrow.Field{{Name: "id", Type: arrow.PrimitiveTypes.Int64}}, data)
+	for _, tt := range []struct {
+		partitions []string
+		want       []Match
+	}{{[]string{"tenant"}, []Match{{Row: 20}}}, {nil, nil}} {
+		table, err := schema.Parse(`{"type":"struct","fields":[{"name":"tenant","type":"long","nullable":true},`+
+			`{"name":"id","type":"long","nullable":true}]}`, tt.partitions, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, _ := searchFor(t, table, []string{"tenant", "id"}, given, mem)
+		if compared := checkPages(t, s, file, tt.want); tt.partitions != nil && compared > 16 {
+			t.Errorf("%d rows were compared", compared)
+		}
+	}
+}
+
+func TestMissingBoundsExcludeNoKey(t *testing.T) {
+	mem := memory.NewGoAllocator()
+	for _, kind := range keyKinds {
+		columns := columnsOf(t, kind.sql)
+		dataType := kind.files[0]
+		null := arrayOf(mem, dataType, []int{-1})
+		for v := range values {
+			key := arrayOf(mem, dataType, []int{v})
+			set := NewSet(columns, 1)
+			set.Add([]arrow.Array{key})
+			bounds := []arrow.Array{nil, null, key}
+			for _, least := range bounds {
+				for _, greatest := range bounds {
+					if !set.newBox().narrow(0, newExtents(columns[0], 1, least, greatest).at(0)) {
+						t.Errorf("%s: the bounds %v and %v exclude %v", kind.sql, least, greatest, key)
+					}
+				}
+			}
+		}
 	}
 }
 

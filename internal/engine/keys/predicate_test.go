@@ -99,5 +99,12 @@ func TestTheTextOfAPredicateCoversEachSpellingOfAKey(t *testing.T) {
 				}
 			}
 		}
+		last := valuesByColumn{
+			weight: {Type: weight.Type, F: float64(1 - n)},
+			code:   predicate.StringOf(fmt.Sprint(n - 1)),
+		}
+		if got, err := bound.Eval(last); err != nil || got != predicate.BoolOf(true) {
+			t.Errorf("%d keys: the last one: %v, %v", n, got, err)
+		}
 	}
 }

@@ -102,6 +102,31 @@ func TestASetNumbersKeysAsAMapDoes(t *testing.T) {
 	}
 }
 
+// Numbers take a faster way into digests. A slip there would give different keys one digest, and a certain match.
+func TestDigestsAreThoseOfTheEncodings(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	types := []string{"long", "integer", "short", "double"}
+	for range 100 {
+		chosen := make([]string, 1+random.IntN(4))
+		for c := range chosen {
+			chosen[c] = types[random.IntN(len(types))]
+		}
+		columns := columnsOf(t, chosen...)
+		arrays, _ := randomKeys(t, random, columns, 50, 5000)
+		for b := range blocksOf(columns, arrays) {
+			for row, got := range b.digests() {
+				want := digest{kind: nullKey}
+				if b.hasKey(row) {
+					want = digestOf(b.encode(row))
+				}
+				if got != want {
+					t.Fatalf("%v: a key has the digest %v, want %v", chosen, got, want)
+				}
+			}
+		}
+	}
+}
+
 // With random hashes, a key is half a slot from its home on average. The limit allows for any seed.
 func TestEvenlySpacedKeysDoNotCrowdTheTable(t *testing.T) {
 	const n = 50_000
