@@ -127,6 +127,17 @@ func TestDigestsAreThoseOfTheEncodings(t *testing.T) {
 	}
 }
 
+// The seed of the hashes is random, so no other test is sure to reach the end of the table.
+func TestProbingWrapsAround(t *testing.T) {
+	const hash = 1<<64 - 1
+	table := newTable(2)
+	last := table.home(hash)
+	table.put(last, 0, 0) // a key with another tag
+	if at, key := table.probe(last, hash); int(last) != len(table.slots)-1 || at != 0 || key != None {
+		t.Errorf("slot %d leads to slot %d and key %d", last, at, key)
+	}
+}
+
 // With random hashes, a key is half a slot from its home on average. The limit allows for any seed.
 func TestEvenlySpacedKeysDoNotCrowdTheTable(t *testing.T) {
 	const n = 50_000
