@@ -25,6 +25,7 @@ type Call struct {
 	properties      map[string]string // of the fixture, besides the usual ones
 	largeCheckpoint bool
 	readds          bool // it adds the files of the table again, in several commits: see readding.go
+	combines        bool // it reads its own files again, which the table must not keep in memory
 
 	do      func(context.Context, *run) (answer string, err error)
 	changes bool // the rows or the definition
@@ -52,6 +53,12 @@ func read[R any](name string, do func(context.Context, table) (R, error)) Call {
 		answer, err := do(ctx, r.table)
 		return fmt.Sprint(answer), err
 	}}
+}
+
+func (c Call) thatCombines() Call {
+	c.Name += " that combines its files"
+	c.combines = true
+	return c
 }
 
 func (c Call) with(property, value string) Call {
@@ -114,11 +121,14 @@ func combine(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
 			return err
 		}
 		withinAllFiles := batch(rows(2, 60, 82)...)
-		_, err := tx.Upsert(ctx, withinAllFiles, "id")
-		if err != nil {
-			_, err = tx.Upsert(ctx, withinAllFiles, "id")
+		_, first := tx.Upsert(ctx, withinAllFiles, "id")
+		if first == nil {
+			return nil
 		}
-		return err
+		if _, err := tx.Upsert(ctx, withinAllFiles, "id"); err != nil {
+			return errors.Join(first, err)
+		}
+		return nil
 	})
 	if err == nil && result.FilesAdded >= smallFiles {
 		err = fmt.Errorf("the transaction has added %d files", result.FilesAdded)
@@ -199,7 +209,7 @@ var rowCalls = []Call{
 			return errors.Join(err, tx.Append(ctx, batch(rows(1, 21)...)))
 		})
 	}),
-	write("Transact that combines its files", combine),
+	write("Transact", combine).thatCombines(),
 	write("Restore", func(ctx context.Context, t table) (deltaskip.RestoreResult, error) {
 		return t.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(2))})
 	}),

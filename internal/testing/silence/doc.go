@@ -13,4 +13,5 @@
 //
 // group_test.go does the same for the members of a conflict.GroupCommitter, in one process and in two.
 // host_test.go plays the calls on a store that panics, refuses requests, or needs the values of its contexts.
+// The flag -every-case, with -run, plays the cases that a full run leaves out for their number.
 package silence

@@ -119,8 +119,7 @@ func TestEveryCallInAHost(t *testing.T) {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, want, cases := rehearseInHost(t, call)
 			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind == Late || c.Kind == Outage })
-			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-			for _, c := range cases[:allcases.Share(2, len(cases))] {
+			for _, c := range draw(random, call, cases, 2) {
 				inBubble(t, c, func(ctx context.Context) error {
 					return hostStage(t, fixture, c).Play(withTenant(ctx, "a"), tracingPanics(t, call), want)
 				})
@@ -187,8 +186,7 @@ func TestEveryChangeOnARefusingStore(t *testing.T) {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, want, cases := rehearseInHost(t, call)
 			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind == Late || c.Kind == AnswerLost })
-			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-			for _, c := range cases[:allcases.Share(2, len(cases))] {
+			for _, c := range limited(draw(random, call, cases, 2)) {
 				inBubble(t, c, func(ctx context.Context) error {
 					return refusingStage(fixture, c).Play(ctx, call, want)
 				})

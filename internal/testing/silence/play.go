@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/deltaskip/deltaskip"
@@ -119,6 +120,10 @@ func (r *run) prepare(ctx context.Context, c Call) (err error) {
 		o := troubledOptions
 		if c.readds {
 			o.Log.MaxCommitBytes = fewAddsBytes
+		}
+		if c.combines {
+			o.MaxCacheBytes = -1
+			o.Logger = slog.New(slog.DiscardHandler) // it would warn of that limit
 		}
 		if r.table, err = deltaskip.Open(ctx, r.Troubled, o); err != nil {
 			return err

@@ -28,7 +28,28 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-var seed = flag.Uint64("seed", 1, "chooses the cases of a short run")
+var (
+	seed      = flag.Uint64("seed", 1, "chooses the cases of a short run")
+	everyCase = flag.Bool("every-case", false, "also play all cases of the longest calls, and all refusals")
+)
+
+// limited returns the first of many cases, unless the flag asks for all.
+func limited(cases []Case) []Case {
+	const most = 16
+	if *everyCase {
+		return cases
+	}
+	return cases[:min(most, len(cases))]
+}
+
+// draw returns a few random cases in a short run. Otherwise it returns all, except for the longest calls.
+func draw(random *rand.Rand, call Call, cases []Case, few int) []Case {
+	random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
+	if call.readds || call.combines {
+		cases = limited(cases)
+	}
+	return cases[:allcases.Share(few, len(cases))]
+}
 
 const trip = 50 * time.Millisecond
 
@@ -47,14 +68,12 @@ func stageFor(f *Fixture, c Case) Stage {
 	return s
 }
 
-// TestEveryCall plays four cases of each call in a short run, and otherwise every case.
 func TestEveryCall(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 0))
 	for _, call := range Calls {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, want, cases := rehearse(t, call)
-			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-			for _, c := range cases[:allcases.Share(2, len(cases))] {
+			for _, c := range draw(random, call, cases, 2) {
 				inBubble(t, c, func(ctx context.Context) error { return stageFor(fixture, c).Play(ctx, call, want) })
 			}
 		})
@@ -71,8 +90,7 @@ func TestEveryCallBehindAPatientOne(t *testing.T) {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, _, cases := rehearse(t, call)
 			cases = slices.DeleteFunc(cases, func(c Case) bool { return c.Kind != Outage })
-			random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-			for _, c := range cases[:allcases.Share(1, len(cases))] {
+			for _, c := range draw(random, call, cases, 1) {
 				inBubble(t, c, func(ctx context.Context) error { return playBehind(ctx, stageFor(fixture, c), call) })
 			}
 		})
