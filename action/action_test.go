@@ -331,6 +331,19 @@ func TestEntriesOfAMapAllocateLittle(t *testing.T) {
 	}
 }
 
+// A commit may remove a million files of a partitioned table.
+func TestEncodingPartitionValuesAllocatesNothing(t *testing.T) {
+	line := make([]byte, 0, 1<<10)
+	allocations := func(values map[string]*string) float64 {
+		remove := &Remove{Path: "a", PartitionValues: values}
+		return testing.AllocsPerRun(10, func() { line = Append(line[:0], remove) })
+	}
+	without := allocations(nil)
+	if with := allocations(map[string]*string{"day": new("2026-01-01"), "country": nil}); with > without {
+		t.Errorf("%.0f allocations, and %.0f without partition values", with, without)
+	}
+}
+
 func TestARemoveKeepsOnlyTheTagsOfOtherEngines(t *testing.T) {
 	add := &Add{Tags: map[string]*string{"deltaskip.sorted": new("0:YQ:Yg"), "deltaskip.bounds.id": new("YQ:Yg:0")}}
 	if tags := add.Removal(nil, true).Tags; tags != nil {

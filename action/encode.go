@@ -113,10 +113,13 @@ func (e *encoder) strings(name string, list []string) {
 
 func (e *encoder) stringMap(name string, m map[string]*string) {
 	e.object(name, func() {
-		if len(m) == 0 { // as for most adds and removes, and sorting allocates even then
-			return
+		const usualKeys = 8 // so many stay on the stack
+		keys := make([]string, 0, usualKeys)
+		for key := range m {
+			keys = append(keys, key)
 		}
-		for _, key := range slices.Sorted(maps.Keys(m)) {
+		slices.Sort(keys)
+		for _, key := range keys {
 			e.key(key)
 			if v := m[key]; v != nil {
 				e.dst = jsonscan.Quote(e.dst, *v)
