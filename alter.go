@@ -28,7 +28,8 @@ var ErrInvalidDefinition = definition.ErrInvalid
 // the properties are as asked already, nothing is committed, and the result has that version and no TxnID. A rejection
 // matches [ErrInvalidDefinition]. After an error that matches [ErrOutcomeUnknown], call [Table.Resolve].
 //
-// Turning on row tracking takes several commits, because existing files get row ids first.
+// Turning on row tracking takes several commits, because existing files get row ids first. After an error, some of
+// them may have their ids already: repeat the call.
 func (t *Table) SetProperties(ctx context.Context, properties map[string]string) (Committed, error) {
 	set := func(d *definition.Draft) error { return d.SetProperties(properties) }
 	return t.alterAndCheck(ctx, set, t.prepareRowTracking)

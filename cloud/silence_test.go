@@ -20,7 +20,7 @@ import (
 var everySilence = flag.Bool("every-silence", false, "let TestSilentRequests play every case, which takes hours")
 
 // TestSilentRequests plays the calls of package silence through a proxy. Silences take real time here, so it plays four
-// cases of a few calls, or with all cases one of each call. That package's own test plays them all.
+// cases of a few calls, or with all cases one of each call. That package's own tests can play them all.
 func TestSilentRequests(t *testing.T) {
 	credentials(t)
 	for i, name := range []string{"MinIO", "GCS by fake-gcs-server", "Azure by Azurite"} {
