@@ -7,8 +7,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/gather"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/gather"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
 
 // A service that upserts for each request also appends for each request. A file for each of these appends would slow

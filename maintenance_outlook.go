@@ -7,9 +7,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/filename"
-	"github.com/deltaskip/deltaskip/internal/engine/labels"
-	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
+	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 )
 
 // loggerFor returns the logger for warnings about a table.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // CommitInfo describes the origin of a commit, such as its engine and operation. It can be any JSON object. The

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/base/fileline"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/fileline"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // ErrCorrupt matches every error about bytes that are not valid actions.

@@ -22,5 +22,5 @@ package action
 //     count as missing, like all doubtful statistics.
 //  4. Bytes from a table never cause a panic, and never allocate more than a small multiple of their length.
 //
-// Packages jsonscan and jsonindex of internal/base read the JSON. General JSON libraries are unsuitable: they match
+// Packages jsonscan and jsonindex of internal/value read the JSON. General JSON libraries are unsuitable: they match
 // names in any letter case, replace invalid UTF-8 and drop unknown fields.

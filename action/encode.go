@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // Append appends a to dst as one line of a commit file, without the line break, and returns the extended buffer.

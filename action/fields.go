@@ -1,6 +1,6 @@
 package action
 
-import "github.com/deltaskip/deltaskip/internal/base/jsonindex"
+import "github.com/deltaskip/deltaskip/internal/value/jsonindex"
 
 // This file has the decoder and the encoder of each action side by side. Fields are encoded in the order of the
 // protocol's tables.

@@ -17,11 +17,11 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // ClientOptions configure a client. The zero value works for a server without authentication.

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/sentinel"
+	"github.com/deltaskip/deltaskip/internal/run/sentinel"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
 // ErrName matches the error for text that doesn't name a table.

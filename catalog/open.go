@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

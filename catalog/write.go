@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/store/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

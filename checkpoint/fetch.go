@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
 // This file fetches selected adds. It plans each row group, cuts the wanted rows into tasks, requests the pages of all

@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 

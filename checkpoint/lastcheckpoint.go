@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // A LastCheckpoint is the content of the file _delta_log/_last_checkpoint (protocol, "Last Checkpoint File Schema"). It

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // maxCanonical limits the paths of the canonical form, in bytes. Each value repeats its path, so they can be quadratic

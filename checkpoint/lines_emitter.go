@@ -3,8 +3,8 @@ package checkpoint
 import (
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // An emitter writes one field of an action as JSON, from the columns below a node of the parquet schema.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/big"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
 )
 
 // This file has the spelling of values whose types JSON lacks (protocol, "Per-file Statistics", and what Spark writes).

@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // valid marks the rows in which an array has a value. A nil array counts as having a value in every row.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
 // delivered records which parts of a checkpoint a scan has passed to its caller. If the scan fails, the caller can get

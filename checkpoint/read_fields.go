@@ -4,7 +4,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
 // This file reads the fields that a caller has requested of the survivors, one column after another.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
 // A rowGroup identifies a row group of a checkpoint.

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
 // In a remote file, each step costs a round trip, because it needs the result of the step before to know its pages. So

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // This file has the step that parses add.stats. It does so for the adds without a usable struct (stats_parsed). In a

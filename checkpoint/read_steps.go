@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/freelist"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
 // This file takes pieces through the steps of a scan. The first step reads columns for all adds of a piece. The later

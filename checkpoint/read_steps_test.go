@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
 func TestPiecesInFlightFollowTheSizeOfPages(t *testing.T) {

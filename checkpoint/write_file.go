@@ -4,8 +4,8 @@ import (
 	"context"
 	"hash"
 
-	"github.com/deltaskip/deltaskip/internal/base/sink"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
+	"github.com/deltaskip/deltaskip/internal/store/sink"
 )
 
 // A fileWriter writes one Parquet file of a checkpoint. Adds, removes and other actions share no row group, so readers

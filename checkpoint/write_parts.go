@@ -2,7 +2,7 @@ package checkpoint
 
 import (
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/sparkhash"
+	"github.com/deltaskip/deltaskip/internal/value/sparkhash"
 )
 
 // partOf returns the part, from 0, that has an action in a checkpoint of several parts. Two writers of the same

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/sidecars"
+	"github.com/deltaskip/deltaskip/internal/delta/sidecars"
 )
 
 // A tombstoneKey is what a sidecar records about a remove, besides its row.

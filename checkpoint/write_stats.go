@@ -10,10 +10,10 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/clusterby"
-	"github.com/deltaskip/deltaskip/internal/base/declared"
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
-	"github.com/deltaskip/deltaskip/internal/base/nesting"
+	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
+	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/delta/nesting"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

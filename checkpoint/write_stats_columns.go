@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // This file converts the statistics of a block to stats_parsed. One pass over each text validates it and finds its

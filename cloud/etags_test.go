@@ -6,7 +6,7 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

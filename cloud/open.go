@@ -9,8 +9,8 @@ import (
 	"github.com/deltaskip/deltaskip/cloud/hdfsstore"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/cloud/s3store"
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/locktable"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

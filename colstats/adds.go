@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
 // ErrNoLines is returned by [Batch.Lines] and [ReadAdds] if [Options.Lines] was not set.

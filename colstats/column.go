@@ -10,8 +10,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
+	"github.com/deltaskip/deltaskip/internal/delta/statsname"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

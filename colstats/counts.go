@@ -3,7 +3,7 @@ package colstats
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // countWords compares the null counts of up to 64 rows with their numbers of records. Each word has a bit per row.

@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/base/operation"
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
+	"github.com/deltaskip/deltaskip/internal/delta/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

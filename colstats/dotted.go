@@ -3,7 +3,7 @@ package colstats
 import (
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
+	"github.com/deltaskip/deltaskip/internal/delta/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -3,7 +3,7 @@ package colstats
 import (
 	"bytes"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // FromFooter reports whether Delta on Spark took a file's statistics from the file's footer. It does so when it writes

@@ -3,7 +3,7 @@ package colstats
 import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/base/zeroed"
+	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 )
 
 // This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.

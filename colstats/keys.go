@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
 )
 
 // A key has the 64 bits that follow what most bounds of its batch have in common. Values that start differently get the

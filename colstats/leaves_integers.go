@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
-	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/deltaskip/deltaskip/internal/base/fileline"
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/fileline"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // A LineKind is the kind of action that a line of a commit contains.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 func TestLineScan(t *testing.T) {

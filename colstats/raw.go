@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // Raw holds the leaves of consecutive adds, as read by a columnar reader. Every array has length Len, or is nil, which

@@ -8,7 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
+	"github.com/deltaskip/deltaskip/internal/delta/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

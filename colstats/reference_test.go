@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deltaskip/deltaskip/internal/base/fileline"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/fileline"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // The reference parses JSON with the standard library, in the slow and obvious way: complete trees, with keys compared

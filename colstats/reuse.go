@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -1,8 +1,8 @@
 package colstats
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // The shape of a text of statistics is the text without its numbers and the characters of its string values. Most texts

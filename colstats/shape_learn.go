@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 const (

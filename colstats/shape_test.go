@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // shapedLayout is like fuzzLayout, without the dotted column, which keeps a reader from learning shapes.

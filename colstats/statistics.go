@@ -3,8 +3,8 @@ package colstats
 import (
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // Statistics is the JSON text of one add's statistics, for callers that need a few of its values. For predicates over

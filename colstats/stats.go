@@ -3,9 +3,9 @@ package colstats
 import (
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonindex"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // A node is an object of columns: minValues, maxValues, nullCount, or a struct inside them. Its fields are the demanded

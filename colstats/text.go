@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
 // asString returns b as a string without copying it. The callee must not keep the string.

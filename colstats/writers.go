@@ -3,7 +3,7 @@ package colstats
 import (
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
 // This file decides how far to trust a writer's statistics. A fault in one released writer casts doubt on every file

@@ -3,7 +3,7 @@ package colstats
 import (
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
 // UnknownZone is the value of Options.Zone for partition values that were written in an unknown time zone. A nil Zone

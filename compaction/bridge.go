@@ -3,9 +3,9 @@ package compaction
 import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
-	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
+	"github.com/deltaskip/deltaskip/internal/index/fileindex"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
+	"github.com/deltaskip/deltaskip/internal/log/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

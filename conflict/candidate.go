@@ -6,8 +6,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A candidate is a transaction in the form in which it would be committed next: rebased over the winners checked so

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/data/filecache"
 )
 
 // drafts are files that checks may read before they are committed: a transaction's own deletion vectors, and the files

@@ -6,7 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // Clear is a proof (invariant 1), so it must not rest on a field that the transaction has left out. The functions in

@@ -2,8 +2,8 @@ package conflict
 
 import (
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/engine/opening"
+	"github.com/deltaskip/deltaskip/internal/commit/opening"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
 )
 
 func init() {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/engine/backlog"
-	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/internal/log/backlog"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 )
 
 // A commitCall measures one call of Commit for [Finished]. Only the caller's goroutine uses it.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/cleanup"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
-	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
-	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logtail"
+	"github.com/deltaskip/deltaskip/internal/run/cleanup"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
 // A table can be dropped and created again under its writers. The next version of the old table is then a free name in

@@ -3,8 +3,8 @@ package conflict
 import (
 	"context"
 
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 )
 
 // These are the causes of a committer's waits. Package claims describes pauses and claims.

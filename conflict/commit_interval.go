@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/property"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/commit/pacing"
+	"github.com/deltaskip/deltaskip/internal/delta/property"
 )
 
 // IntervalProperty is the table property with the least time between two versions that this library writes, for all

@@ -1,6 +1,6 @@
 package conflict
 
-import "github.com/deltaskip/deltaskip/internal/engine/budget"
+import "github.com/deltaskip/deltaskip/internal/memory/budget"
 
 // sizeWinners replaces the default cache of winners by one that fits the owner's budget, or else the limit.
 func (c *Committer) sizeWinners(limit *budget.Shared) {

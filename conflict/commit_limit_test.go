@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/memory/budget"
 )
 
 func TestSharedLimitEvictsTheListing(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/engine/labels"
-	"github.com/deltaskip/deltaskip/internal/engine/opening"
+	"github.com/deltaskip/deltaskip/internal/commit/opening"
+	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

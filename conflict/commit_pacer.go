@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/commit/claims"
+	"github.com/deltaskip/deltaskip/internal/commit/pacing"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/retry"
 )
 
 // A pacer asks the committer's [pacing.Writer] for the steps of some work, and carries out its waits and claims.

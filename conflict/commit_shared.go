@@ -14,9 +14,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
-	"github.com/deltaskip/deltaskip/internal/base/interval"
+	"github.com/deltaskip/deltaskip/internal/delta/interval"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
 
 // A log takes one version per round trip. In a table with the property deltaskip.sharedVersions, processes get past

@@ -10,7 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
 )
 
 // Limits of a version that a collector writes. Its first offer may exceed the number of members.

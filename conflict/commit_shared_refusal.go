@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/engine/pacing"
+	"github.com/deltaskip/deltaskip/internal/commit/pacing"
 )
 
 // A suspension is a time in which a committer neither offers nor collects, because the store has refused a request for

@@ -1,6 +1,6 @@
 package conflict
 
-import "github.com/deltaskip/deltaskip/internal/engine/commitsize"
+import "github.com/deltaskip/deltaskip/internal/delta/commitsize"
 
 // This file keeps commits within deltalog.Options.MaxCommitBytes. Only the bytes of a write decide, because rebasing
 // and folding can make a transaction larger or smaller. A version of several transactions that is too large is tried

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/cleanup"
+	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

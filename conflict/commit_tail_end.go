@@ -6,7 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/log/logtail"
 )
 
 // A clean-up of the log deletes old commits, and their names become free again. A commit that is created under such a

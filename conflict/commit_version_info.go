@@ -6,7 +6,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/strays"
+	"github.com/deltaskip/deltaskip/internal/log/strays"
 )
 
 // describe returns the commitInfo of a version that has members, without a txnId.

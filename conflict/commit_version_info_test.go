@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
 // Invariant 14.

@@ -1,6 +1,6 @@
 package conflict
 
-import "github.com/deltaskip/deltaskip/internal/base/host"
+import "github.com/deltaskip/deltaskip/internal/run/host"
 
 // Recovered returns a [*PanicError] for a result of recover, or nil if that is nil.
 //

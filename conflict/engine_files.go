@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/base/smallfile"
+	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/smallfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

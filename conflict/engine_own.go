@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
 // A callerCommit describes the commit that the caller of an [Engine] may have written. Every call passes its error

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
 // This file lets the checks of an [Engine] read ahead, as rowcheck_prefetch.go describes. That applies only to files

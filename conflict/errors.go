@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/host"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
 // A Kind is a class of conflict, with Delta's name. It implements error, so that errors.Is(err, ConcurrentAppend)

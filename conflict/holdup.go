@@ -3,7 +3,7 @@ package conflict
 import (
 	"context"
 
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
 
 // track begins a call of a program. The caller defers explain, which adds to the call's error what it has waited for.

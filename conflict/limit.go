@@ -1,6 +1,6 @@
 package conflict
 
-import "github.com/deltaskip/deltaskip/internal/engine/budget"
+import "github.com/deltaskip/deltaskip/internal/memory/budget"
 
 // A SharedLimit bounds the memory and the maintenance of many tables together. Make one for the process, and set it as
 // GroupOptions.SharedLimit of each committer, and as Options.Commit.SharedLimit of each deltaskip.Table. It also sizes

@@ -3,8 +3,8 @@ package conflict
 import (
 	"maps"
 
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
-	"github.com/deltaskip/deltaskip/internal/base/strays"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/strays"
 )
 
 // A selection takes its paths from the log, so a commit needn't look them up. Those that a caller has put into

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/run/effort"
 )
 
 // Binding and compiling the reads is most of the work of a check whose winners are cached. So each read is bound once,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 )
 
 // These rules are about files that the table has already, and that a transaction adds again. Where the transaction

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // NewChangeData is like [NewStored], for the change data files of a table. They have the table's columns, and then the

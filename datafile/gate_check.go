@@ -9,9 +9,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/parquet/variant"
 
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
-	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/variants"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/shortkey"
+	"github.com/deltaskip/deltaskip/internal/kernel/shortkey"
 )
 
 // partitionRows has the rows of a batch that belong to one partition.

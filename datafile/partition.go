@@ -16,11 +16,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/cell"
-	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
-	"github.com/deltaskip/deltaskip/internal/base/valuetext"
-	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/value/cell"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

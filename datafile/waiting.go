@@ -1,7 +1,7 @@
 package datafile
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // An open file takes a file descriptor, and buffers for each of its columns. So a writer has only a few open. The rows

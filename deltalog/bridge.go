@@ -4,10 +4,10 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
-	"github.com/deltaskip/deltaskip/internal/base/strays"
-	"github.com/deltaskip/deltaskip/internal/engine/tablestate"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/log/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/base/caching"
-	"github.com/deltaskip/deltaskip/internal/base/storekind"
+	"github.com/deltaskip/deltaskip/internal/store/caching"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/internal/base/caching"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/base/storekind"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
+	"github.com/deltaskip/deltaskip/internal/store/caching"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

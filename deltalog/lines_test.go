@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
 // FuzzChunker compares the lines of two commits with those of [action.Texts], wherever chunks and reads end.

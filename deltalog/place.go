@@ -8,7 +8,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/logtail"
+	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/memstore"
 )
 
 // writeLog replaces the log by that of a table with a one-letter id. The commits of all tables have the same sizes.

@@ -1,6 +1,6 @@
 package deltalog
 
-import "github.com/deltaskip/deltaskip/internal/base/filehash"
+import "github.com/deltaskip/deltaskip/internal/delta/filehash"
 
 // blockEntries is how many entries of a keyIndex are allocated together.
 const blockEntries = 1 << 10

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/base/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 )
 
 // seen returns the function that reports whether a commit has an action for a file of the checkpoint. It returns nil if

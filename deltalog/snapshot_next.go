@@ -9,7 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
 )
 
 // relisted is how many earlier versions Next lists again. Their files fit into one page of a store's listing.

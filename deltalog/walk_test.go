@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/memstore"
 )
 
 func TestWalkFollowsTheLog(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/filename"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/kafka"
 	"github.com/deltaskip/deltaskip/kafka/internal/feed"
 	"github.com/deltaskip/deltaskip/logstore"

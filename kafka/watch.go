@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 )
 
 // A watch tells the log and /readyz that a sink is waiting. It never changes, so any goroutine may use it.

@@ -1,6 +1,6 @@
 package logstore
 
-import "github.com/deltaskip/deltaskip/internal/base/bridge"
+import "github.com/deltaskip/deltaskip/internal/log/bridge"
 
 func init() {
 	bridge.Register(bridge.Stores[Store]{

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
 )
 
 // A Linker is a Store in which symbolic links can give a file several names.

@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
 // Local is a table in a folder of a local file system. The file system must support hard links.

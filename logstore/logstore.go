@@ -9,7 +9,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/sentinel"
+	"github.com/deltaskip/deltaskip/internal/run/sentinel"
 )
 
 // Errors that callers can handle. An error of a store wraps at most one of them and names the file.

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/cleanup"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/cleanup"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // ErrNotExclusive reports that a store let one name be created twice. Two commits could then take the same version.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
 // Walk implements [Walker].

@@ -7,7 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/engine/notice"
+	"github.com/deltaskip/deltaskip/internal/commit/notice"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/refusal"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
 // ErrInconsistent is what [Findings.Warning] matches if files of the log disagree or are damaged.

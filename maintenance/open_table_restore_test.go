@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/engine/notice"
+	"github.com/deltaskip/deltaskip/internal/commit/notice"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/refusal"
-	"github.com/deltaskip/deltaskip/internal/base/volume"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/refusal"
+	"github.com/deltaskip/deltaskip/internal/store/volume"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

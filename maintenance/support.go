@@ -10,8 +10,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/property"
+	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // These are the highest protocol versions, which list their features by name.

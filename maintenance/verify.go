@@ -9,10 +9,10 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/refusal"
-	"github.com/deltaskip/deltaskip/internal/base/storedadds"
-	"github.com/deltaskip/deltaskip/internal/base/volume"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/store/refusal"
+	"github.com/deltaskip/deltaskip/internal/store/volume"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

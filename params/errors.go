@@ -3,7 +3,7 @@ package params
 import (
 	"fmt"
 
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A KeyError says why the key of a row can't be used.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -1,8 +1,8 @@
 package predicate
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

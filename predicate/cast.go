@@ -12,9 +12,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
-	"github.com/deltaskip/deltaskip/internal/base/unicode15"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/unicode15"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
 const (

@@ -3,7 +3,7 @@ package predicate
 import (
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/run/effort"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 
-	"github.com/deltaskip/deltaskip/internal/base/unicode15"
+	"github.com/deltaskip/deltaskip/internal/value/unicode15"
 )
 
 // Spark converts the letter case of whole strings by the rules of ICU: ß becomes SS, and a final Σ becomes ς. Spark 4.1

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/deltaskip/deltaskip/internal/base/sparkhash"
+	"github.com/deltaskip/deltaskip/internal/value/sparkhash"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

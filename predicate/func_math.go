@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/javamath"
+	"github.com/deltaskip/deltaskip/internal/value/javamath"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/edits"
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
+	"github.com/deltaskip/deltaskip/internal/value/edits"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

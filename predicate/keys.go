@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
 )
 
 // Programs write long lists of keys in several ways: id IN (…), id = 1 OR id = 2 …, (a = 1 AND b = 2) OR …, and

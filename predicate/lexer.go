@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/unicode15"
+	"github.com/deltaskip/deltaskip/internal/value/unicode15"
 )
 
 // A SyntaxError gives the place and the reason of an error in a SQL text.

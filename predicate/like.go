@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 )
 
 // parseLike parses a pattern that is valid UTF-8. An error is an [*EvalError].

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

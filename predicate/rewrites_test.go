@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

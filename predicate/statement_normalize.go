@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
 )
 
 // A statement with a table of values is TRUE if it is TRUE for some row. This file brings it to an OR of boxes, each

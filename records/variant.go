@@ -10,11 +10,11 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/variant"
 	"github.com/google/uuid"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/parquet/variants"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 func parseVariant(metadata, value []byte) (variant.Value, error) {

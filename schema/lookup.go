@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/deltaskip/deltaskip/internal/base/edits"
+	"github.com/deltaskip/deltaskip/internal/value/edits"
 )
 
 // A LookupError explains why a path does not name exactly one column.

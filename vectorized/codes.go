@@ -3,7 +3,7 @@ package vectorized
 import (
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // If files share the entries of a column (see [colstats.Encoded]), each entry is evaluated once for the whole batch.

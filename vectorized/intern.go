@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/internal/engine/lanes"
+	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )

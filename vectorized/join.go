@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
-	"github.com/deltaskip/deltaskip/internal/base/effort"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
+	"github.com/deltaskip/deltaskip/internal/run/effort"
 )
 
 // A join tests each file against only the rows of its partition. It lists the pairs of a file and such a row, and each

@@ -3,7 +3,7 @@ package vectorized
 import (
 	"cmp"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // The kernels compare one bound of many files with a constant. Each kernel fills the words of dst for its files, LSB

@@ -3,7 +3,7 @@ package vectorized
 import (
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/sqltext"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 

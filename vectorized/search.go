@@ -5,9 +5,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
-	"github.com/deltaskip/deltaskip/internal/base/codeset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/codeset"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 

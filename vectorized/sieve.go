@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/deltaskip/deltaskip/internal/base/bitset"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // A sieve tests files against many intervals with one lookup. It divides the keys into buckets of equal width, and

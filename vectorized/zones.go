@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
 // A chunk has the size of a zone, so that each zone is evaluated or skipped as a whole.

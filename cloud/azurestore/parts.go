@@ -15,7 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/naming"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

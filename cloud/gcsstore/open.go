@@ -20,7 +20,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // A Store is the folder of a table in a bucket. It is safe for concurrent use.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 )
 
 // maxStartResponse limits the response to the start of an upload, in bytes. It is empty, or an error message.

@@ -24,7 +24,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

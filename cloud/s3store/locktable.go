@@ -21,7 +21,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/locktable"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // A LockTable is the DynamoDB table that decides about commits where Spark writes to S3 with Delta Lake's

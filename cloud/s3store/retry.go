@@ -12,7 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/awserr"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 )
 
 // once turns off the library's retries.

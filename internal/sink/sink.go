@@ -1,12 +1,12 @@
 // Package sink keeps its names for the module cloud of release a0081c8.
 //
-// Deprecated: Use internal/base/sink.
+// Deprecated: Use internal/store/sink.
 package sink
 
 import (
 	"context"
 
-	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/store/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -1,9 +1,9 @@
 // Package useragent keeps its names for the module cloud of release a0081c8.
 //
-// Deprecated: Use internal/base/useragent.
+// Deprecated: Use internal/store/useragent.
 package useragent
 
-import "github.com/deltaskip/deltaskip/internal/base/useragent"
+import "github.com/deltaskip/deltaskip/internal/store/useragent"
 
 // Product is [useragent.Product].
 const Product = useragent.Product

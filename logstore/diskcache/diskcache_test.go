@@ -21,7 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
-	"github.com/deltaskip/deltaskip/internal/base/caching"
+	"github.com/deltaskip/deltaskip/internal/store/caching"
 	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"

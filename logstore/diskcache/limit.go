@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/volume"
+	"github.com/deltaskip/deltaskip/internal/store/volume"
 )
 
 const (

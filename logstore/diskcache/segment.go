@@ -10,7 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/deltaskip/deltaskip/internal/base/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
 )
 
 const (

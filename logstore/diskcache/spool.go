@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -1,8 +1,8 @@
 package storetest
 
 import (
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/memstore"
 )
 
 // Mem is an in-memory [logstore.Store] and [logstore.Walker]. The zero value is empty and ready to use. For

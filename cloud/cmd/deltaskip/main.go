@@ -8,7 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud"
 	"github.com/deltaskip/deltaskip/internal/app/cli"
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
 )
 
 func main() { cli.Main(open, cloud.OpenInCatalog) }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/catalog"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

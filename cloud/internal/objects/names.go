@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/store/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

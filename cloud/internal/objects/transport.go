@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // idleConnections is how many connections to a server stay open between requests. A table reads up to 1,024 pages

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 )
 
 // quietly checks that a command succeeds without a note.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

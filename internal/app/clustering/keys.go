@@ -10,8 +10,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/base/boxes"
-	"github.com/deltaskip/deltaskip/internal/base/radix"
+	"github.com/deltaskip/deltaskip/internal/kernel/boxes"
+	"github.com/deltaskip/deltaskip/internal/kernel/radix"
 )
 
 // A key stands for a bound, and has its order. So one sort of numbers and one of texts serve all types.

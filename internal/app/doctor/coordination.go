@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/claims"
-	"github.com/deltaskip/deltaskip/internal/engine/notice"
+	"github.com/deltaskip/deltaskip/internal/commit/claims"
+	"github.com/deltaskip/deltaskip/internal/commit/notice"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

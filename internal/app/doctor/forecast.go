@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
+	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 )
 
 // Forecast returns what a table will be after a month of its recent load, or nil if that is unknown. The finding never

@@ -10,11 +10,11 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/verify"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
-	"github.com/deltaskip/deltaskip/internal/base/strays"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
+	"github.com/deltaskip/deltaskip/internal/index/fileindex"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/civil"
 	"github.com/deltaskip/deltaskip/internal/table/fielduse"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
 // A kind is what a text in CSV looks like.

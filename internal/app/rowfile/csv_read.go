@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 )
 
 // CSVOptions describe CSV that can't be read without them. The zero value reads a header and rows as RFC 4180 has them.

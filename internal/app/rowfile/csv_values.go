@@ -10,7 +10,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/table/fielduse"
+	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // A keyCounter counts the keys of the objects in the JSON lines that are written to it. A schema can't show which keys

@@ -8,7 +8,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/tempfile"
+	"github.com/deltaskip/deltaskip/internal/store/tempfile"
 )
 
 // A spool copies a pipe to a temporary file, so that it can be read again. It copies only as far as it is read, so an

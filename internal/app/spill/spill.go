@@ -19,8 +19,8 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/base/radix"
-	"github.com/deltaskip/deltaskip/internal/base/tempfile"
+	"github.com/deltaskip/deltaskip/internal/kernel/radix"
+	"github.com/deltaskip/deltaskip/internal/store/tempfile"
 )
 
 const (

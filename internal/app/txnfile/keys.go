@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/edits"
+	"github.com/deltaskip/deltaskip/internal/value/edits"
 )
 
 // CheckKeys returns the member of an object whose name is likely a mistake for a known one, and an error. meant lists

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/engine/statsname"
+	"github.com/deltaskip/deltaskip/internal/delta/statsname"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

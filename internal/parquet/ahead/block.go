@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/base/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
 )
 
 // A block is a range that one request reads. It takes over the memory into which the response was read, so a request in

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
 )
 
 // A contextReader is a file whose reads can be canceled: see logstore.ContextReaderAt.

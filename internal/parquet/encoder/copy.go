@@ -9,8 +9,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/zeebo/xxh3"
 
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // This file copies rows from one file of a format to another, without converting them to Arrow.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/deltaskip/deltaskip/internal/base/shortkey"
+	"github.com/deltaskip/deltaskip/internal/kernel/shortkey"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 

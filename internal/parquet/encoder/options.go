@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/useragent"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/store/useragent"
 )
 
 // Options control how files are encoded. The zero value works. No size may be negative.

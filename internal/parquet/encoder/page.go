@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/freelist"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/base/zeroed"
+	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 )
 
 // A code stands for the value of a row in a chunk with a dictionary. It is the index into the dictionary, or the length

@@ -1,6 +1,6 @@
 package leaf
 
-import "github.com/deltaskip/deltaskip/internal/base/nesting"
+import "github.com/deltaskip/deltaskip/internal/delta/nesting"
 
 // This file has the numbers of parquet.thrift and of Thrift's compact protocol, which package encoder uses too.
 

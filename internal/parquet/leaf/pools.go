@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/freelist"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
 // Each size of pages has its own pool. Otherwise all states would grow to the size of the largest column's pages.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/base/freelist"
-	"github.com/deltaskip/deltaskip/internal/base/zeroed"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
+	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 )
 
 // An Allocator keeps the memory of a released batch for the next one. The memory causes no page faults and no garbage

@@ -9,8 +9,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
-	"github.com/deltaskip/deltaskip/internal/engine/marks"
+	"github.com/deltaskip/deltaskip/internal/delta/marks"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
 // actions returns the actions that carry out what was written, and counts the new files and rows.

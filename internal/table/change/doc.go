@@ -17,12 +17,12 @@
 //
 // To follow an upsert from the call to the commit, read:
 //
-//	queue.go    Queue.Upsert      calls that wait together become a group, in package internal/base/gather
+//	queue.go    Queue.Upsert      calls that wait together become a group, in package internal/run/gather
 //	upsert.go   mergeAll          the group becomes one execution; its first attempt makes the Work, by planFor
 //	merge.go    merge.prepare     rows pass the table's rules, and keys are collected (member.go); again if the
 //	                              table's definition changes
 //	run.go      attempt           one attempt: begin, search, write, commit
-//	            merge.find        the old rows with the keys (merge_find.go, package internal/engine/keys)
+//	            merge.find        the old rows with the keys (merge_find.go, package internal/data/keys)
 //	            merge.checkLoss   they must lose no value that the batch says nothing about (merge_missing.go)
 //	            merge.refuse      a group goes on without the calls that would lose one (merge_refuse.go)
 //	            merge.settle      the new rows that are left (merge_play.go)

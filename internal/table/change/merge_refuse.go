@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/engine/keys"
+	"github.com/deltaskip/deltaskip/internal/data/keys"
 )
 
 // During a rolling deployment, each group may have many upserts that would erase a value. Splitting the group until

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/run/retry"
 )
 
 func TestAProofHoldsOnlyForTheSameFileAndDefinition(t *testing.T) {

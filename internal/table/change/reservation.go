@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
-	"github.com/deltaskip/deltaskip/internal/base/gather"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/gather"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/retry"
 )
 
 // reservations let slow functions commit on rows that other calls of the process keep changing. They are advice: every

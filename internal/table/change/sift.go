@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/deltaskip/deltaskip/internal/engine/filecache"
+	"github.com/deltaskip/deltaskip/internal/data/filecache"
 )
 
 // The memory allows changing only a few large files at once, but searching many. Often most of them have no matching

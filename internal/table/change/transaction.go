@@ -8,8 +8,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/host"
-	"github.com/deltaskip/deltaskip/internal/base/retry"
+	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/run/retry"
 )
 
 // maxVersionsBehind is how far a transaction's version may be behind when it enters the queue. Finding the files of an

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 )
 
 // A census has the files that a plan may choose, by partition. It reads the table once, by columns, and then follows

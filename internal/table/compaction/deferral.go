@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
 )
 
 // maxDeferral is how long a table may stay open without its first poll. Other engines may have left many small files.

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/cleanup"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/refusal"
-	"github.com/deltaskip/deltaskip/internal/base/strays"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/index/fileindex"
+	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/run/cleanup"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
 // exclusions has what compaction leaves alone after a failure: archived, damaged or doubted files, partitions that

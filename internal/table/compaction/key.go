@@ -12,7 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/base/unicode15"
+	"github.com/deltaskip/deltaskip/internal/value/unicode15"
 	"github.com/deltaskip/deltaskip/schema"
 )
 

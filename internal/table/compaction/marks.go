@@ -7,9 +7,9 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/ordered"
-	"github.com/deltaskip/deltaskip/internal/base/sink"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/run/ordered"
+	"github.com/deltaskip/deltaskip/internal/store/sink"
 )
 
 // takeMarks makes a group stand for its sources as they are in a newer version, whose files are given by path. It

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/internal/engine/budget"
+	"github.com/deltaskip/deltaskip/internal/memory/budget"
 )
 
 // Two limits bound the memory of a compaction, however many files it has to merge: that of its census, and that of the

@@ -7,7 +7,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/base/tempfile"
+	"github.com/deltaskip/deltaskip/internal/store/tempfile"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

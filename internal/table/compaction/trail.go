@@ -11,7 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/base/tempfile"
+	"github.com/deltaskip/deltaskip/internal/store/tempfile"
 )
 
 // A trail records where a sort puts each row. Rows move from stage to stage: from a source, through runs, to a new

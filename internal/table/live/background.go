@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/alarm"
-	"github.com/deltaskip/deltaskip/internal/base/holdup"
-	"github.com/deltaskip/deltaskip/internal/engine/guard"
+	"github.com/deltaskip/deltaskip/internal/run/alarm"
+	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
 
 // background runs the work that follows commits. None of it changes a result, so it may be late, fail, or be left out.

@@ -9,8 +9,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/engine/commitsize"
+	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // Batches gives one call of a user the right answer about its numbered batches.

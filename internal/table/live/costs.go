@@ -6,7 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/operation"
+	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
 // commitCounting commits the transaction of a call. A change of rows reports the read requests that the process has

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/engine/fileindex"
+	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 )
 
 // A Lister is [Versions] with an index of files.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/engine/labels"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 )
 
 func TestNamingKeepsTheTypesOfErrors(t *testing.T) {

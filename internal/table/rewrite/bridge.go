@@ -2,8 +2,8 @@ package rewrite
 
 import (
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/base/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
+	"github.com/deltaskip/deltaskip/internal/log/ledger"
 )
 
 var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()

@@ -3,7 +3,7 @@ package scan
 import (
 	"sync"
 
-	"github.com/deltaskip/deltaskip/internal/engine/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/rows"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/memstore"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
+	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 )
 
 // checkRows reads the newest version, and the oldest one whose files are retained. Nothing is refused to this reader.

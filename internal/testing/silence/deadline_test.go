@@ -14,7 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/base/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/memstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 

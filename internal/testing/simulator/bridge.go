@@ -3,8 +3,8 @@ package simulator
 import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/base/bridge"
-	"github.com/deltaskip/deltaskip/internal/engine/opening"
+	"github.com/deltaskip/deltaskip/internal/commit/opening"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
 )
 
 var committerOps = bridge.Of[bridge.Committers[

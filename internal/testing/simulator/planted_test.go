@@ -28,7 +28,7 @@ type bug struct {
 var bugs = []bug{
 	{
 		name: "a writer that has read of a pause doesn't look for it", mode: "stats",
-		file: "internal/engine/pacing/claims.go", old: "case c.Suspected:", new: "case false:",
+		file: "internal/commit/pacing/claims.go", old: "case c.Suspected:", new: "case false:",
 	},
 	{
 		name: "files that a winner adds are not looked at", mode: "stats", file: "conflict/check_files.go",
@@ -214,7 +214,7 @@ var bugsOfVacuums = []bug{
 		old: " || pause && hasFileTimes(txn)", new: " || pause && false",
 	},
 	{
-		name: "vacuum: another engine's VACUUM chooses no file", file: "internal/engine/hazards/sweeps.go",
+		name: "vacuum: another engine's VACUUM chooses no file", file: "internal/log/hazards/sweeps.go",
 		old: "return m.starts && !m.expired() &&", new: "return false &&",
 	},
 	{
@@ -231,7 +231,7 @@ var bugsOfVacuums = []bug{
 var bugsOfIndexes = []bug{
 	{
 		name: "index: a tree that gives up has the last word", test: "TestNoRowIsLostWhenTheTreeGivesUp",
-		file: "internal/base/boxes/index.go", old: "if found || tested < len(list) {", new: "if true {",
+		file: "internal/kernel/boxes/index.go", old: "if found || tested < len(list) {", new: "if true {",
 	},
 	{
 		name: "index: a box with an upper limit stands for NaN", test: "TestIndexKeepsFilesWithNaN",

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/base/cell"
-	"github.com/deltaskip/deltaskip/internal/base/javatext"
+	"github.com/deltaskip/deltaskip/internal/value/cell"
+	"github.com/deltaskip/deltaskip/internal/value/javatext"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deltaskip/deltaskip/catalog"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
 // catalogSettings say how to reach the catalog of tables that are named uc://CATALOG.SCHEMA.TABLE. The flags and the

@@ -13,8 +13,8 @@ import (
 
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/base/declared"
-	"github.com/deltaskip/deltaskip/internal/base/govalue"
+	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/value/govalue"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )

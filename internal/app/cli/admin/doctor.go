@@ -10,7 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/doctor"
-	"github.com/deltaskip/deltaskip/internal/engine/upkeep"
+	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 )
 
 // DoctorJSON is the answer of deltaskip doctor.

@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/base/errtext"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
 // ErrConflict ends a command that has printed a conflict: between transactions, or between statistics and rows.

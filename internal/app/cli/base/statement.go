@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/deltaskip/deltaskip/internal/base/unicode15"
+	"github.com/deltaskip/deltaskip/internal/value/unicode15"
 )
 
 // A statement is what a whole SQL statement says about its reads of the target table.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/catalog"
-	"github.com/deltaskip/deltaskip/internal/base/localpath"
-	"github.com/deltaskip/deltaskip/internal/base/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/store/localpath"
+	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
 // InCatalog reports whether a TABLE argument is a name in a catalog.

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"fmt"
 
-	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 )
 
 // UndoJSON says how to undo a commit. It is empty if the log no longer has the version before it.

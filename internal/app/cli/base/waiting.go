@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/base/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/hedge"
 )
 
 // longWait is the time without an answer after which the command says what it is waiting for.

@@ -13,7 +13,7 @@ import (
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/base/shellword"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 )
 
 // changesFlags are the flags of deltaskip changes.

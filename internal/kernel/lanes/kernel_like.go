@@ -1,0 +1,69 @@
+package lanes
+
+import (
+	"unicode/utf8"
+
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
+	"github.com/deltaskip/deltaskip/predicate"
+)
+
+// like returns the kernel of LIKE or ILIKE, or nil.
+func (f *function) like(e *predicate.Like) kernel {
+	pattern, isConstant := f.args[1].literal()
+	switch {
+	case !isConstant && e.Fold, !utf8.ValidString(pattern.S):
+		return nil
+	case !isConstant:
+		return validOnly(func(c *call) uint64 { return c.likeEach(e.Escape) })
+	case e.Fold:
+		folded := lowerCase.append([]byte{}, constant(pattern).lo, 0)
+		if folded == nil {
+			return nil
+		}
+		pattern.S = string(folded)
+	}
+	like := new(sqltext.Like)
+	switch {
+	case like.Parse(pattern.S, e.Escape) != nil:
+		return nil
+	case e.Fold:
+		return func(c *call) uint64 { return c.likeInLowerCase(like) }
+	}
+	return validOnly(func(c *call) uint64 { return c.likeConstant(like) })
+}
+
+func (c *call) likeConstant(like *sqltext.Like) (declined uint64) {
+	var yes uint64
+	for i := range bitset.EachBit(c.need) {
+		yes |= b2u(like.Match(c.args[0].texts[i])) << i
+	}
+	c.out.bits = yes
+	return 0
+}
+
+// likeEach parses the pattern of each lane.
+func (c *call) likeEach(escape rune) (declined uint64) {
+	for i := range bitset.EachBit(c.need) {
+		if c.like.Parse(c.args[1].texts[i], escape) != nil {
+			declined |= 1 << i
+		} else {
+			c.out.bits |= b2u(c.like.Match(c.args[0].texts[i])) << i
+		}
+	}
+	return declined
+}
+
+// likeInLowerCase uses the arena of the result, which has no texts of its own.
+func (c *call) likeInLowerCase(like *sqltext.Like) (declined uint64) {
+	for i := range bitset.EachBit(c.need) {
+		folded := lowerCase.append(c.out.room()[:0], c.args[0], i)
+		if folded == nil {
+			declined |= 1 << i
+			continue
+		}
+		c.out.arena = folded
+		c.out.bits |= b2u(like.Match(asString(folded))) << i
+	}
+	return declined
+}
