@@ -5,88 +5,109 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
-	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
 
 const module = "github.com/deltaskip/deltaskip/"
 
-// layers lists the layers from the bottom up. There is one rule: a package imports only packages of its own layer and
-// of the layers below. An entry covers its subfolders. A package that no entry covers fails the test.
-var layers = []struct {
-	name     string
-	packages []string
-}{
-	{"base", []string{
-		"internal/base", "action", "schema", "predicate", "logstore",
-		"internal/testing/bucket", // for logstore/storetest
-	}},
-	{"parquet", []string{"internal/parquet"}},
-	{"engine", []string{
-		"internal/engine", "colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict",
-		"interop", "maintenance",
-	}},
-	{"table", []string{"internal/table", ".", "records", "datafile", "definition", "catalog", "params", "compaction"}},
-	{"app", []string{"internal/app", "cmd", "bench", "examples"}},
-	{"deprecated", []string{
-		"change", "scan", "feed", "history", "clustering",
-		"internal/cli", "internal/sink", "internal/useragent",
-	}},
-	{"testing", []string{"internal/testing"}},
+// folders lists the folders of internal. Each imports only itself and those before it.
+var folders = []string{
+	"run", "memory", "value", "kernel", "delta", "store", "parquet", "log", "commit", "data", "index", "table", "app",
+	"testing",
 }
 
-// layerOf returns the index in layers of the package with an import path, or -1.
+// layers lists the public packages from the bottom up, as the README does. A package links only its own layer and those
+// below, also by way of internal. An entry covers its subfolders.
+var layers = [][]string{
+	{"action", "schema", "predicate", "logstore", "internal/testing/bucket"}, // the last for logstore/storetest
+	{"colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict", "interop", "maintenance"},
+	{"internal/table", ".", "records", "datafile", "definition", "catalog", "params", "compaction"},
+	{"internal/app", "cmd", "bench", "examples"},
+	{"change", "scan", "feed", "history", "clustering", "internal/cli", "internal/sink", "internal/useragent"},
+	{"internal/testing"},
+}
+
+// engine is the index in layers of the highest layer that the other folders of internal may link.
+const engine = 1
+
+// pathOf returns the folder of a package of this module, with a slash at its end.
+func pathOf(importPath string) string {
+	return cmp.Or(strings.TrimPrefix(importPath+"/", module), "./")
+}
+
+// layerOf returns the index in layers of a package, or -1.
 func layerOf(importPath string) int {
-	name := cmp.Or(strings.TrimPrefix(importPath+"/", module), "./")
-	for i, layer := range layers {
-		for _, folder := range layer.packages {
-			if strings.HasPrefix(name, folder+"/") {
-				return i
-			}
-		}
-	}
-	return -1
+	covers := func(folder string) bool { return strings.HasPrefix(pathOf(importPath), folder+"/") }
+	return slices.IndexFunc(layers, func(layer []string) bool { return slices.ContainsFunc(layer, covers) })
 }
 
-// A listed package is what `go list -json` tells of it.
+// folderOf returns the index in folders of a package, or -1.
+func folderOf(importPath string) int {
+	return slices.IndexFunc(folders, func(folder string) bool {
+		return strings.HasPrefix(pathOf(importPath), "internal/"+folder+"/")
+	})
+}
+
+// A listed package is what `go list -json` tells of one.
 type listed struct {
-	ImportPath string
-	Imports    []string
+	ImportPath, Dir                    string
+	GoFiles, TestGoFiles, XTestGoFiles []string
+	Imports, Deps                      []string
 }
 
-func TestArrowsPointOneWay(t *testing.T) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Imports", module+"...")
+// listPackages returns the packages of the main module.
+func listPackages(t *testing.T) []*listed {
+	cmd := exec.Command("go",
+		"list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps", module+"...")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil {
+	if err != nil || len(out) == 0 {
 		t.Fatalf("go list: %v\n%s", err, stderr.String())
 	}
-	seen := 0
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; seen++ {
-		var p listed
-		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
+	var packages []*listed
+	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
+		p := &listed{}
+		if err := dec.Decode(p); err != nil {
 			t.Fatal(err)
 		}
-		from := layerOf(p.ImportPath)
+		packages = append(packages, p)
+	}
+	return packages
+}
+
+func TestFoldersImportOneWay(t *testing.T) {
+	for _, p := range listPackages(t) {
+		from := folderOf(p.ImportPath)
 		if from < 0 {
-			t.Errorf("%s is in no layer: add it to the list", p.ImportPath)
 			continue
 		}
 		for _, imported := range p.Imports {
-			if to := layerOf(imported); to > from {
-				t.Errorf("%s (%s) imports %s (%s), which is above it",
-					p.ImportPath, layers[from].name, imported, layers[to].name)
+			if folderOf(imported) > from {
+				t.Errorf("%s imports %s, whose folder comes later", p.ImportPath, imported)
 			}
 		}
 	}
-	if seen == 0 {
-		t.Error("go list named no package")
+}
+
+func TestLayersLinkOneWay(t *testing.T) {
+	for _, p := range listPackages(t) {
+		from := layerOf(p.ImportPath)
+		if from < 0 && folderOf(p.ImportPath) < 0 {
+			t.Errorf("%s is in no layer and in no known folder: add it to a list", p.ImportPath)
+			continue
+		}
+		if from < 0 {
+			from = engine
+		}
+		for _, linked := range p.Deps {
+			if layerOf(linked) > from {
+				t.Errorf("%s links %s, which is in a higher layer", p.ImportPath, linked)
+			}
+		}
 	}
 }
 

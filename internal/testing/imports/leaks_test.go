@@ -2,48 +2,24 @@ package imports
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// A tested package is what `go list -json` tells of one and its tests.
-type tested struct {
-	ImportPath, Dir                    string
-	GoFiles, TestGoFiles, XTestGoFiles []string
-	Imports, Deps                      []string
-}
-
-func (p *tested) tests() []string { return append(slices.Clone(p.TestGoFiles), p.XTestGoFiles...) }
+func (p *listed) tests() []string { return append(slices.Clone(p.TestGoFiles), p.XTestGoFiles...) }
 
 // TestLeaksAreLookedFor: the tests of every package that starts goroutines, or uses one of ours that does, end with a
 // look for goroutines that are left; those of every package that makes Arrow buffers take checked allocators.
 func TestLeaksAreLookedFor(t *testing.T) {
-	cmd := exec.Command("go",
-		"list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps", module+"...")
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var packages []*tested
+	packages := listPackages(t)
 	starts := map[string]bool{}
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		p := &tested{}
-		if err := dec.Decode(p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		packages = append(packages, p)
+	for _, p := range packages {
 		starts[p.ImportPath] = slices.ContainsFunc(p.GoFiles, func(file string) bool {
 			return startsGoroutines(t, filepath.Join(p.Dir, file))
 		})
