@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -187,7 +186,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	defer stop()
 	var committed Committed
 	var err error
-	panicked := guard.Call(func() error {
+	panicked := host.Guard(func() error {
 		defer c.Table.enter().Leave(ctx)
 		committed, err = c.Table.appendAlone(c.waits.Attach(host.Shared(ctx, c.Table.live.Life)), o, rows)
 		return nil

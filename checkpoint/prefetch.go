@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
@@ -121,8 +121,8 @@ func readAndDrop(ctx context.Context, ranges []fileRange) error {
 	requests, ctx := errgroup.WithContext(ctx)
 	for _, r := range ranges {
 		requests.Go(func() error {
-			buffer := bytepool.Get(r.Bytes)
-			defer bytepool.Put(buffer)
+			buffer := freelist.GetBytes(r.Bytes)
+			defer freelist.PutBytes(buffer)
 			_, err := r.file.remote.ReadAtContext(ctx, *buffer, r.Offset)
 			return err
 		})

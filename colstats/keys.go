@@ -10,7 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
 // A key has the 64 bits that follow what most bounds of its batch have in common. Values that start differently get the
@@ -60,7 +60,7 @@ func keptKeys(f *Facts, n int) *Keys {
 
 // pooled returns room for some keys, which release gives back.
 func (k *Keys) pooled(keys int) []int64 {
-	k.memory = bytepool.Get(int64(keys * arrow.Int64SizeBytes))
+	k.memory = freelist.GetBytes(int64(keys * arrow.Int64SizeBytes))
 	return arrow.GetData[int64](*k.memory)
 }
 
@@ -92,7 +92,7 @@ func (k *Keys) make(f *Facts, n int, allocate func(keys int) []int64) {
 	}
 }
 
-func (k *Keys) release() { bytepool.Put(k.memory) }
+func (k *Keys) release() { freelist.PutBytes(k.memory) }
 
 const sampleRows = 16
 

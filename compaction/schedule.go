@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -55,7 +55,7 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 		table := live.NewTable(versions, s.Committer.DataFiles(), s.Zone, s.report)
 		s.auto = compaction.NewAuto(table)
 	}
-	err := guard.Call(func() error { return s.auto.After(ctx, version) })
+	err := host.Guard(func() error { return s.auto.After(ctx, version) })
 	return logOps.State(s.Committer.Log()).Label.Named(err)
 }
 

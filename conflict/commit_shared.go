@@ -14,7 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/delta/interval"
+	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
@@ -63,7 +63,7 @@ func (c *Committer) sharingObstacle(p *action.Protocol, m *action.Metadata) stri
 		return propLogRetention + " is a minute or less, so writers may miss the version that has their transaction"
 	}
 	if text, ok := m.Configuration[fileRetention]; ok {
-		if kept, err := interval.Parse(text); err != nil || kept < minFileRetention.Seconds() {
+		if kept, err := property.ParseInterval(text); err != nil || kept < minFileRetention.Seconds() {
 			return fileRetention + " is less than an hour, so VACUUM may delete the files of a waiting offer"
 		}
 	}

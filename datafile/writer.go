@@ -23,7 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -393,7 +393,7 @@ func Delete(ctx context.Context, store logstore.Store, adds ...*action.Add) erro
 	deleting.SetLimit(deletesAtOnce)
 	for i, a := range adds {
 		deleting.Go(func() error {
-			failed[i] = guard.Call(func() error { return deleteFile(ctx, store, a) })
+			failed[i] = host.Guard(func() error { return deleteFile(ctx, store, a) })
 			return nil
 		})
 	}

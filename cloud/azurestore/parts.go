@@ -15,7 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -51,7 +51,7 @@ func (p *parts) Send(ctx context.Context, number int, data []byte) error {
 // Finish creates the blob. S3 and Google finish an upload only once, but Azure commits the same blocks again. A late
 // copy of that request would change the ETag which readers demand, so a new data file gets a condition.
 func (p *parts) Finish(ctx context.Context, c objects.Condition) error {
-	if c == objects.IfAbsent || !naming.Unique(p.plan.Key) {
+	if c == objects.IfAbsent || !filename.Unique(p.plan.Key) {
 		return p.commit(ctx, c)
 	}
 	if err := p.commit(ctx, objects.IfAbsent); !errors.Is(err, logstore.ErrExists) {

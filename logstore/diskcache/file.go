@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -190,8 +190,8 @@ func (f *file) fetch(ctx context.Context, p []byte, offset int64, read readFunc)
 		return err
 	}
 	missing = missing.widened(f.store.fetchUnit(f.entry.Name), f.entry.Size)
-	buffer := bytepool.Get(missing.to - missing.from)
-	defer bytepool.Put(buffer)
+	buffer := freelist.GetBytes(missing.to - missing.from)
+	defer freelist.PutBytes(buffer)
 	blocks := *buffer
 	if n, err := read(d, blocks, missing.from); n < len(blocks) {
 		if err == nil || err == io.EOF {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
 const (
@@ -129,8 +129,8 @@ func (f *folder) loadSegment(open *segment, m format, key string, blocks span, p
 		open.close()
 		*open = segment{name: name, file: file, shortFirst: m == short}
 	}
-	buffer := bytepool.Get(withSums(blocks.to - blocks.from))
-	defer bytepool.Put(buffer)
+	buffer := freelist.GetBytes(withSums(blocks.to - blocks.from))
+	defer freelist.PutBytes(buffer)
 	n, err := open.file.ReadAt(*buffer, m.slot(blocks.from))
 	if err != nil && err != io.EOF {
 		return blocks
@@ -180,8 +180,8 @@ func (f *folder) saveSegment(m format, key string, offset int64, data []byte) er
 		return err
 	}
 	defer file.Close()
-	buffer := bytepool.Get(withSums(int64(len(data))))
-	defer bytepool.Put(buffer)
+	buffer := freelist.GetBytes(withSums(int64(len(data))))
+	defer freelist.PutBytes(buffer)
 	slots := (*buffer)[:0]
 	block := offset / blockBytes
 	for part := range slices.Chunk(data, blockBytes) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -88,7 +88,7 @@ func (f *Folder) put(ctx context.Context, name string, data []byte, c Condition)
 	if c == IfAbsent {
 		w.landed = func(ctx context.Context) (bool, error) { return f.holds(ctx, name, data) }
 	}
-	if naming.MayBeCommit(name) { // invariant 1; sending a write once is always safe
+	if filename.MayBeCommit(name) { // invariant 1; sending a write once is always safe
 		err = Contended.While(ctx, ErrBusy, func() error { return f.keys.authorize(ctx, w.send) })
 	} else {
 		err = f.persist(ctx, w)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -55,7 +55,7 @@ func (s store) openData(ctx context.Context, name string) (logstore.File, error)
 	f.small = !s.local && inner.Size() <= leaf.SmallCachedFile
 	f.end.Store(&end)
 	switch {
-	case naming.Unique(name) && !s.local:
+	case filename.Unique(name) && !s.local:
 	case identifies(e): // the name may have been used for other contents
 		f.state = fmt.Sprintf("%q %d %d", e.ETag, e.ModTime.UnixNano(), e.Size)
 	default: // nothing proves that another reader has seen the same contents

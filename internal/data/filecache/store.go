@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -22,7 +22,7 @@ func (s store) maxSize(name string) int64 {
 	switch {
 	case s.local: // the operating system keeps them
 		return 0
-	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !naming.Unique(name):
+	case strings.HasPrefix(name, "_change_data/"), strings.HasPrefix(name, "_delta_log/"), !filename.Unique(name):
 		return 0
 	case isVectorFile(name):
 		most = maxVectorFile

@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -288,7 +288,7 @@ func (s *Search) indexVariant(add *action.Add) (variant string, ok bool) {
 	switch {
 	case s.o.Cache == nil:
 		return "", false
-	case naming.Unique(add.Path):
+	case filename.Unique(add.Path):
 		return s.variant, true
 	}
 	// The name may have been used for other contents. Only a size and a time that are both known tell them apart.

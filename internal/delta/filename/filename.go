@@ -1,5 +1,5 @@
 // Package filename names data files so that the name proves which table a file was written for. [Fold] compares
-// names.
+// names, and [Unique] tells what the name of any writer promises.
 //
 // A name looks like that of any Delta writer: part-00000-UUID.parquet. The last eight digits of the UUID are a hash of
 // the table's id and of the rest of the name, with its folder. So the proof doesn't hold for a file of another program

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/delta/interval"
 	"github.com/deltaskip/deltaskip/internal/value/edits"
 )
 
@@ -41,7 +40,7 @@ func ParseCommitInterval(text string) (_ time.Duration, ok bool) {
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		var seconds float64
-		seconds, err = interval.Parse(text)
+		seconds, err = ParseInterval(text)
 		d = time.Duration(max(-1, min(seconds, 2*MaxCommitInterval.Seconds())) * float64(time.Second))
 	}
 	if err != nil || d < 0 || d > MaxCommitInterval {

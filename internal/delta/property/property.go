@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/delta/interval"
 	"github.com/deltaskip/deltaskip/internal/value/edits"
 )
 
@@ -48,7 +47,7 @@ var (
 	duration = values{
 		`an interval such as "interval 7 days" or "36 hours", without months or years`,
 		func(text string) (string, bool) {
-			seconds, err := interval.Parse(text)
+			seconds, err := ParseInterval(text)
 			return text, err == nil && seconds >= 0
 		},
 	}

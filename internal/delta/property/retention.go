@@ -3,8 +3,6 @@ package property
 import (
 	"cmp"
 	"time"
-
-	"github.com/deltaskip/deltaskip/internal/delta/interval"
 )
 
 // These properties say what a table keeps of its past.
@@ -35,7 +33,7 @@ func durationOf(properties map[string]string, key string, absent time.Duration) 
 	if !ok {
 		return absent, nil
 	}
-	seconds, err := interval.Parse(text)
+	seconds, err := ParseInterval(text)
 	if err = cmp.Or(CheckValue(key, text), err); err != nil {
 		return 0, err
 	}

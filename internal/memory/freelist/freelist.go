@@ -1,4 +1,5 @@
-// Package freelist reuses large values, and leaves idle ones to the garbage collector.
+// Package freelist reuses large values, and leaves idle ones to the garbage collector. [GetBytes] has the buffers of
+// requests and pages. A long read then makes no garbage, which would let the heap grow to twice what is in use.
 package freelist
 
 import (

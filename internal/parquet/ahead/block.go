@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
 // A block is a range that one request reads. It takes over the memory into which the response was read, so a request in
@@ -12,7 +12,7 @@ import (
 type block struct {
 	Range
 	done chan struct{} // closed when the fields below are set
-	data *[]byte       // of bytepool; may be nil with an error
+	data *[]byte       // of freelist; may be nil with an error
 	err  error
 
 	// Only the blocks of buffers have these.
@@ -41,7 +41,7 @@ func (b *block) bytesFrom(offset int64) ([]byte, error) {
 // free waits for the end of the request, and frees the block's memory.
 func (b *block) free() {
 	<-b.done
-	bytepool.PutWeak(b.data)
+	freelist.PutBytesWeak(b.data)
 	b.data = nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
 // A contextReader is a file whose reads can be canceled: see logstore.ContextReaderAt.
@@ -75,7 +75,7 @@ func (b *Buffer) read(ctx context.Context, r Range) (*[]byte, error) {
 			w.progress.Add(1)
 			return data, err
 		}
-		bytepool.PutWeak(data)
+		freelist.PutBytesWeak(data)
 	}
 	if err := b.awaitMemory(ctx, nil); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func readEarly(ctx context.Context, file earlyReader, r Range, admit func() erro
 			return nil, err
 		}
 		if data == nil {
-			data = bytepool.Get(r.Bytes)
+			data = freelist.GetBytes(r.Bytes)
 		}
 		return *data, nil
 	})
@@ -120,9 +120,9 @@ func origin(file io.ReaderAt) io.ReaderAt {
 	return file
 }
 
-// readPooled reads a range into a buffer of [bytepool]. With an error, the buffer may be nil.
+// readPooled reads a range into a buffer of [freelist]. With an error, the buffer may be nil.
 func readPooled(ctx context.Context, file io.ReaderAt, r Range) (*[]byte, error) {
-	buffer := bytepool.Get(r.Bytes)
+	buffer := freelist.GetBytes(r.Bytes)
 	if holds(file, r) || ctx.Err() != nil {
 		return buffer, readFull(ctx, file, *buffer, r.Offset)
 	}
@@ -134,7 +134,7 @@ func readPooled(ctx context.Context, file io.ReaderAt, r Range) (*[]byte, error)
 	if !ok {
 		return buffer, readFull(ctx, file, *buffer, r.Offset)
 	}
-	bytepool.PutWeak(buffer)
+	freelist.PutBytesWeak(buffer)
 	buffer, n, err := pooled.ReadPooled(ctx, r.Offset, int(r.Bytes))
 	return buffer, checkFull(n, int(r.Bytes), err)
 }

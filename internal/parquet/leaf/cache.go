@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
@@ -191,8 +191,8 @@ func (f *File) loadNear(ctx context.Context, parts []*partRead, whole ahead.Rang
 	if !ok {
 		return errRemote
 	}
-	buffer := bytepool.Get(whole.Bytes)
-	defer bytepool.Put(buffer)
+	buffer := freelist.GetBytes(whole.Bytes)
+	defer freelist.PutBytes(buffer)
 	raw := *buffer
 	if !near.ReadNear(raw, whole.Offset) {
 		return errRemote
@@ -202,8 +202,8 @@ func (f *File) loadNear(ctx context.Context, parts []*partRead, whole ahead.Rang
 
 // loadRemote loads parts with one request, or with none if other callers are loading all of them.
 func (f *File) loadRemote(ctx context.Context, parts []*partRead, whole ahead.Range) error {
-	buffer := bytepool.Get(whole.Bytes)
-	defer bytepool.Put(buffer)
+	buffer := freelist.GetBytes(whole.Bytes)
+	defer freelist.PutBytes(buffer)
 	raw := *buffer
 	read := sync.OnceValues(func() ([]byte, error) { return raw, readAt(f.PageReader(), raw, whole.Offset) })
 	return f.decode(ctx, parts, whole, read)

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 )
 
@@ -79,7 +79,7 @@ func (h *Held) Release() {
 		return
 	}
 	for _, b := range h.buffers {
-		bytepool.Put(b)
+		freelist.PutBytes(b)
 	}
 	*h = Held{}
 }
@@ -90,7 +90,7 @@ func (f *File) HoldRanges(ctx context.Context, ranges []ahead.Range) (*Held, err
 	requests, ctx := errgroup.WithContext(ctx)
 	requests.SetLimit(ahead.Requests)
 	for _, r := range ranges {
-		buffer := bytepool.Get(r.Bytes)
+		buffer := freelist.GetBytes(r.Bytes)
 		held.buffers = append(held.buffers, buffer)
 		requests.Go(func() error { return held.LoadInParts(ctx, r.Offset, *buffer) })
 	}
@@ -146,7 +146,7 @@ func (f *File) decompress(raw []byte, codec Codec, uncached bool) *readyPage {
 	switch {
 	case h.uncompressed > int64(p.maxBytes):
 	case uncached:
-		page.buffer = bytepool.Get(h.uncompressed + zstdSlack)
+		page.buffer = freelist.GetBytes(h.uncompressed + zstdSlack)
 		p.body = (*page.buffer)[:0]
 	default:
 		p.body = make([]byte, 0, h.uncompressed+zstdSlack)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/deltaskip/deltaskip/internal/memory/bytepool"
+	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -49,7 +49,7 @@ func (f *file) readAt(ctx context.Context, p []byte, offset int64) (int, error) 
 func (f *file) readAhead(ctx context.Context, offset int64, size int) (filled, error) {
 	inner, cancelable := f.File.(AheadReader)
 	c := f.reading(func(a *attempt) (got filled, err error) {
-		got.buffer = bytepool.Get(int64(size))
+		got.buffer = freelist.GetBytes(int64(size))
 		if cancelable {
 			got.n, err = inner.ReadAheadContext(a, *got.buffer, offset)
 		} else {
@@ -73,8 +73,8 @@ func (r exactReader) ReadAtContext(ctx context.Context, p []byte, offset int64) 
 }
 
 // ReadPooled is like ReadAtContext, but hands over the buffer of the copy that has won. So a request in flight needs
-// no buffer of the caller. The caller passes the result to [bytepool.Put]. It is for readers of remote files, so it
-// guards every call.
+// no buffer of the caller. The caller passes the result to [freelist.PutBytes]. It is for readers of remote files, so
+// it guards every call.
 func (r exactReader) ReadPooled(ctx context.Context, offset int64, size int) (buffer *[]byte, n int, err error) {
 	got, err := r.f.read(ctx, func(f *file) (filled, error) { return f.readExactly(ctx, offset, size) })
 	return got.buffer, got.n, err
@@ -82,7 +82,7 @@ func (r exactReader) ReadPooled(ctx context.Context, offset int64, size int) (bu
 
 func (f *file) readExactly(ctx context.Context, offset int64, size int) (filled, error) {
 	c := f.reading(func(a *attempt) (got filled, err error) {
-		got.buffer = bytepool.Get(int64(size))
+		got.buffer = freelist.GetBytes(int64(size))
 		got.n, err = f.File.(logstore.ContextReaderAt).ReadAtContext(a, *got.buffer, offset)
 		return got, err
 	})
@@ -134,7 +134,7 @@ func (f *file) readEarly(ctx context.Context, offset, n int64, admit func() erro
 				return nil, err
 			}
 			if got.buffer == nil {
-				got.buffer = bytepool.Get(n)
+				got.buffer = freelist.GetBytes(n)
 			}
 			return *got.buffer, nil
 		})
@@ -153,7 +153,7 @@ type filled struct {
 func (f filled) moveTo(p []byte) {
 	if f.buffer != nil {
 		copy(p, (*f.buffer)[:f.n])
-		bytepool.Put(f.buffer)
+		freelist.PutBytes(f.buffer)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -20,7 +20,7 @@ func (f *file) read(ctx context.Context, send func(*file) (filled, error)) (fill
 		f = f.successor.Load()
 	}
 	got, err := send(f)
-	if !mayBeRejection(err) || !naming.Unique(f.name) || !f.reopen(ctx) {
+	if !mayBeRejection(err) || !filename.Unique(f.name) || !f.reopen(ctx) {
 		return got, err
 	}
 	got.moveTo(nil)

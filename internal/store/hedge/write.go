@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -37,7 +37,7 @@ func Harmless(ctx context.Context) context.Context {
 // contents. A late copy of a write then undoes nothing. At worst it brings back a file that no commit names.
 func writtenOnce(name string) bool {
 	ending := path.Ext(name)
-	return (ending == ".parquet" || ending == ".bin") && naming.Unique(name)
+	return (ending == ".parquet" || ending == ".bin") && filename.Unique(name)
 }
 
 // replacing returns the request that replaces or deletes a file.
@@ -59,7 +59,7 @@ func (g *guard) replacing(ctx context.Context, kind Kind, name string, bytes int
 func (g *guard) creating(name string, bytes int) Request {
 	r := Request{Kind: Writing, Name: name, Bytes: int64(bytes), Repeat: IfSilent, syncs: g.local}
 	switch {
-	case naming.MayBeCommit(name):
+	case filename.MayBeCommit(name):
 		r.Kind = Committing
 		r.Repeat = g.commits
 	case writtenOnce(name):
@@ -133,7 +133,7 @@ func (g *guard) create(
 // whose finds out who has created a file, if one copy of a create has met it while another was open. It returns other
 // errors as they are. A commit is left to its committer: two writers may send the same bytes, and only one may win.
 func (g *guard) whose(ctx context.Context, name string, data []byte, err error) error {
-	if !errors.Is(err, errTwin) || naming.MayBeCommit(name) {
+	if !errors.Is(err, errTwin) || filename.MayBeCommit(name) {
 		return err
 	}
 	found, _, lookErr := g.Get(ctx, name, int64(len(data)))

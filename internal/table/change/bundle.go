@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -113,7 +112,7 @@ func (b *bundle) check(ctx context.Context) error {
 	for _, same := range byVersion {
 		checks = append(checks, func(ctx context.Context) error { return b.checkUpTo(ctx, b.snapshot.View, same...) })
 	}
-	return guard.Together(ctx, checks...)
+	return host.Together(ctx, checks...)
 }
 
 type versionID struct {

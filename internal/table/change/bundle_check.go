@@ -7,7 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
@@ -174,7 +174,7 @@ func (d *difference) add(
 		d.come.Apply(overlay.Edit{New: rows})
 		return err
 	}
-	return guard.Together(ctx, findGone, findCome)
+	return host.Together(ctx, findGone, findCome)
 }
 
 // rowsIn returns at least the rows that one selector of the set chooses in some parts of the set's version.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -37,7 +37,7 @@ func (f *footprint) disturbs(reader *footprint) (likely bool) {
 	if f.appendsUnknown {
 		return reader.lostToAppend
 	}
-	err := guard.Call(func() error { // the queue's goroutine must survive any row
+	err := host.Guard(func() error { // the queue's goroutine must survive any row
 		likely = f.removes.Overlaps(reader.reads) ||
 			reader.reads.MayChoose(f.changed) ||
 			f.removes.MayChoose(reader.seen)
@@ -72,7 +72,7 @@ func (tx *Tx) footprint() *footprint {
 // writePrint returns the keys and the new rows of an upsert or a delete by keys. The old rows would take a search.
 func (r *request) writePrint(v *View) *footprint {
 	f := &footprint{view: v}
-	_ = guard.Call(func() error { return f.addWrites(r) }) // the merge reports what is wrong with the request
+	_ = host.Guard(func() error { return f.addWrites(r) }) // the merge reports what is wrong with the request
 	return f
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/load"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -114,7 +114,7 @@ func (m *merge) prepare(requests []*request) error {
 	m.keys = keys.NewSet(m.keyColumns, int(total))
 	for _, r := range requests {
 		one := &member{request: r, merge: m}
-		one.refused = guard.Call(one.admit)
+		one.refused = host.Guard(one.admit)
 		m.members = append(m.members, one)
 	}
 	if err := m.chainSteps(); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -258,7 +258,7 @@ func (x *execution) cleanUp(ctx context.Context) {
 		deleting.SetLimit(maxOpenFiles)
 		for i, name := range vectors {
 			deleting.Go(func() error {
-				err := guard.Call(func() error { return store.Delete(ctx, name) })
+				err := host.Guard(func() error { return store.Delete(ctx, name) })
 				if !errors.Is(err, logstore.ErrNotFound) {
 					failed[i] = err
 				}

@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -102,7 +101,7 @@ func eachReserved[T any](
 	g, working := errgroup.WithContext(ctx)
 	do := func(t task) error {
 		defer t.lease.Release()
-		return guard.Call(func() error { return f(working, t.file) })
+		return host.Guard(func() error { return f(working, t.file) })
 	}
 	tasks := make(chan task)
 	workers := make(chan struct{}, atOnce)

@@ -16,8 +16,8 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -135,7 +135,7 @@ func (q *Queue) Append(context.Context, arrow.RecordBatch, ...action.Action) (Re
 func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) answer {
 	c := q.newCall(ctx, r.o.Options, r.o.Actions, budget)
 	c.request = r
-	err := guard.Call(func() error {
+	err := host.Guard(func() error {
 		c.rows = r.batch.NumRows()
 		c.bytes = (&datafile.Rows{RecordBatch: r.batch}).Bytes()
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -45,7 +45,7 @@ func (q *Queue) LetsAppendShare(batch arrow.RecordBatch) bool {
 		return false
 	}
 	var bytes int64
-	err := guard.Call(func() error {
+	err := host.Guard(func() error {
 		bytes = (&datafile.Rows{RecordBatch: batch}).Bytes()
 		return nil
 	})
@@ -84,7 +84,7 @@ func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
 	}
 	f := &footprint{view: v, blindAppend: true}
 	for _, batch := range batches {
-		if err := guard.Call(func() error { return f.addAppended(batch) }); err != nil {
+		if err := host.Guard(func() error { return f.addAppended(batch) }); err != nil {
 			return unknown
 		}
 	}

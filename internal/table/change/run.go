@@ -10,7 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -196,7 +196,7 @@ func (x *execution) attempt(ctx context.Context) error {
 		return nil
 	}
 	if x.work.confirm != nil {
-		if err := guard.Call(func() error { return x.work.confirm(x.result, files) }); err != nil {
+		if err := host.Guard(func() error { return x.work.confirm(x.result, files) }); err != nil {
 			return err
 		}
 	}
@@ -240,7 +240,7 @@ func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 	write := func(ctx context.Context) error { return x.writeFiles(ctx, files) }
 	current := true
 	if x.mustPoll(x.view.Txn) {
-		err = guard.Together(ctx, write, func(ctx context.Context) (err error) {
+		err = host.Together(ctx, write, func(ctx context.Context) (err error) {
 			current, err = x.call.Confirm(ctx)
 			return err
 		})
@@ -415,7 +415,7 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 	}
 	x.choosePlacing(files)
 	progress := x.newProgress(files)
-	err := guard.Together(ctx, x.writeInserted, func(ctx context.Context) (err error) {
+	err := host.Together(ctx, x.writeInserted, func(ctx context.Context) (err error) {
 		if err := x.search(ctx, files, progress); err != nil {
 			return err
 		}
@@ -431,7 +431,7 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 				return x.rewritePostponed(ctx, postponed, progress)
 			})
 		}
-		return guard.Together(ctx, afterSearch...)
+		return host.Together(ctx, afterSearch...)
 	})
 	if err == nil && x.work.changeData == nil {
 		err = changeData(ctx)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -51,7 +51,7 @@ func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbo
 			return err
 		}
 		s := newSandbox(x)
-		refusal = guard.Call(func() error { return f(s) })
+		refusal = host.Guard(func() error { return f(s) })
 		s.close()
 		if refusal != nil {
 			return nil

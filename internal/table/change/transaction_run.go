@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -74,7 +74,7 @@ func (t *transaction) run(tx *Tx) {
 		}()
 	}
 	began := time.Now()
-	tx.refusal = guard.Call(func() error { return t.f(tx) })
+	tx.refusal = host.Guard(func() error { return t.f(tx) })
 	if err := tx.poll(context.Background(), nil); err != nil { // the function may have ignored it, or never used tx
 		tx.refusal = err
 	}

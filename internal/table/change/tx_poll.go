@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
 )
@@ -71,7 +71,7 @@ func (tx *Tx) poll(ctx context.Context, next func(live.Version) scan.Query) erro
 		return late.err
 	}
 	defer tx.noteWait(time.Now())
-	err := guard.Call(func() error { return tx.pollAndFetch(ctx, next) })
+	err := host.Guard(func() error { return tx.pollAndFetch(ctx, next) })
 	if err == errCallEnded {
 		return ctx.Err()
 	}
@@ -90,7 +90,7 @@ func (tx *Tx) pollAndFetch(ctx context.Context, next func(live.Version) scan.Que
 	defer cancel()
 	if next != nil {
 		fetching.Go(func() { // an error occurs again in the query
-			_ = guard.Call(func() error { return known.fetchFor(ctx, next(live.VersionOf(known.Txn)), &tx.room) })
+			_ = host.Guard(func() error { return known.fetchFor(ctx, next(live.VersionOf(known.Txn)), &tx.room) })
 		})
 	}
 	polling, stopPolling := context.WithCancel(tx.late.ctx)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
@@ -97,7 +97,7 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 	if err := tx.poll(ctx, next); err != nil {
 		return r, err
 	}
-	err = guard.Call(func() (err error) {
+	err = host.Guard(func() (err error) {
 		r, err = tx.readInMemory(ctx, q, counts)
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -28,7 +28,7 @@ func (tx *Tx) write(ctx context.Context, edit editor, inFiles func(Target) (Resu
 		return Result{}, err
 	}
 	var result Result
-	err := guard.Call(func() (err error) {
+	err := host.Guard(func() (err error) {
 		if err := cmp.Or(tx.stillInMemory(), ctx.Err()); err != nil {
 			return err
 		}

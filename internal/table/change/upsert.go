@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
@@ -126,7 +125,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
 		m.release()
 		m = &merge{view: v}
-		if err := guard.Call(func() error { return m.prepare(requests) }); err != nil {
+		if err := host.Guard(func() error { return m.prepare(requests) }); err != nil {
 			return Work{}, err
 		}
 		return m.work(), nil

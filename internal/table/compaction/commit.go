@@ -16,7 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -160,7 +160,7 @@ func (c *compactor) follow(
 	}
 	for i, g := range groups {
 		workers.Go(func() error {
-			return guard.Call(func() (err error) {
+			return host.Guard(func() (err error) {
 				outcomes[i].marks, outcomes[i].ok, err = c.takeMarks(working, g, byPath)
 				return err
 			})

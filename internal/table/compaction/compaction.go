@@ -21,7 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/params"
@@ -346,7 +346,7 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 				g.failed = true
 				return nil
 			}
-			err := guard.Call(func() error { return merge(merging, g) })
+			err := host.Guard(func() error { return merge(merging, g) })
 			g.failed = err != nil && c.exclude(merging, g, err)
 			if g.failed { // the other groups go on
 				return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
-	"github.com/deltaskip/deltaskip/internal/delta/naming"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -45,7 +45,7 @@ func TestMergedGroupsSkipTheVersionsThatTheyHaveMissed(t *testing.T) {
 			want, _ = contents(t, store, tracked)
 		})
 		racing := storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
-			if c.Op == storetest.PutIfAbsent && naming.MayBeCommit(c.Name) {
+			if c.Op == storetest.PutIfAbsent && filename.MayBeCommit(c.Name) {
 				last()
 			}
 			return nil

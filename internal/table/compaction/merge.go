@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -69,7 +69,7 @@ type input struct {
 
 // vectorOf reads the deletion vector of a file.
 func (c *compactor) vectorOf(ctx context.Context, f *action.Add) (v *deletionvector.Vector, err error) {
-	err = guard.Call(func() (err error) {
+	err = host.Guard(func() (err error) {
 		v, err = c.table.Source.Vector(ctx, f.DeletionVector, -1)
 		return err
 	})
@@ -83,7 +83,7 @@ func (c *compactor) vectorOf(ctx context.Context, f *action.Add) (v *deletionvec
 func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2[input, error] {
 	hold := func(ctx context.Context, f *action.Add) (input, error) {
 		in := input{Add: f, source: c.table.Source}
-		err := guard.Call(func() (err error) {
+		err := host.Guard(func() (err error) {
 			in.source.Table, err = filecache.Hold(ctx, in.source.Table, f)
 			return err
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -54,7 +54,7 @@ func (c *compactor) isServed(ctx context.Context, f *action.Add) bool {
 	if cache, ok := source.Table.(hedge.Front); ok && cache.Behind() != nil {
 		source.Table = cache.Behind()
 	}
-	err := guard.Call(func() error {
+	err := host.Guard(func() error {
 		file, closeFile, err := source.Open(ctx, f)
 		if err != nil {
 			return err
@@ -75,8 +75,8 @@ type probe struct {
 // probe reads a file. An error means that reads fail for another reason than their files.
 func (c *compactor) probe(ctx context.Context, f *action.Add) (probe, error) {
 	read := func() error { return c.readThrough(ctx, f) }
-	err := guard.Call(read)
-	if err != nil && guard.Call(read) == nil { // even damage may be that of one response
+	err := host.Guard(read)
+	if err != nil && host.Guard(read) == nil { // even damage may be that of one response
 		return probe{}, err
 	}
 	return probe{path: f.Path, failure: err}, ctx.Err()

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
 // background runs the work that follows commits. None of it changes a result, so it may be late, fail, or be left out.
@@ -109,7 +109,7 @@ func (j *Job) Request(version int64) {
 // work runs the job until there is no newer request.
 func (j *Job) work(version int64) {
 	for more := true; more; version, more = j.next() {
-		err := guard.Call(func() error { return j.run(j.ctx, version) })
+		err := host.Guard(func() error { return j.run(j.ctx, version) })
 		if err != nil && j.ctx.Err() == nil {
 			j.report(err)
 		}

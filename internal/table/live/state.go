@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
@@ -175,7 +174,7 @@ func (s *State) Refresh(ctx context.Context) error {
 
 // poll is Refresh for all callers that wait together.
 func (s *State) poll(ctx context.Context, _ []struct{}) (struct{}, error) {
-	return struct{}{}, guard.Call(func() error { return s.group.Refresh(ctx) })
+	return struct{}{}, host.Guard(func() error { return s.group.Refresh(ctx) })
 }
 
 // Pause is [conflict.GroupCommitter.Pause].
@@ -250,7 +249,7 @@ func (s *State) observe(ctx context.Context, e conflict.Event) {
 	if o == nil {
 		return
 	}
-	s.Report(guard.Call(func() error {
+	s.Report(host.Guard(func() error {
 		o.Observe(labels.WithName(host.ForEvent(ctx), s.reporter.table.Name()), e)
 		return nil
 	}))

@@ -14,7 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -61,7 +61,7 @@ func (g *group) run(ctx context.Context) error {
 		}
 		all.Go(func() error {
 			defer release()
-			return guard.Call(func() error { return g.lookIn(ctx, f.Add) })
+			return host.Guard(func() error { return g.lookIn(ctx, f.Add) })
 		})
 		// Goroutines that are ready go before the next file. With a local disk, hundreds of files would otherwise be
 		// ready at once, and each step of a commit would wait behind them.

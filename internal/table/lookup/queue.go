@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/params"
@@ -151,7 +150,7 @@ func (q *Queue) start(calls []*Call) gather.Outcome[*Call] {
 	freeLane := sync.OnceFunc(func() { <-q.lanes })
 	overdue := alarm.AfterFunc(laneTime, freeLane)
 	go func() {
-		g.err = guard.Call(func() error { return g.run(host.Shared(ctx, q.Opened)) })
+		g.err = host.Guard(func() error { return g.run(host.Shared(ctx, q.Opened)) })
 		cancel()
 		overdue.Stop()
 		freeLane()

@@ -25,7 +25,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/guard"
+	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -199,7 +199,7 @@ func (r *Rewrite) writeAll(ctx context.Context, j *job, files []*action.Add) err
 		g.Go(func() error {
 			defer leave()
 			var adds []*action.Add
-			err := guard.Call(func() (err error) {
+			err := host.Guard(func() (err error) {
 				adds, err = r.write(ctx, j, f)
 				return err
 			})

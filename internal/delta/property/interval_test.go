@@ -1,4 +1,4 @@
-package interval
+package property
 
 import (
 	"math"
@@ -17,7 +17,7 @@ func TestIntervalsOfTableProperties(t *testing.T) {
 		"1500 milliseconds":                 1.5,
 		"interval 1000000 weeks":            1e6 * 7 * 86400,
 	} {
-		if got, err := Parse(text); err != nil || math.Abs(got-want) > 1e-9 {
+		if got, err := ParseInterval(text); err != nil || math.Abs(got-want) > 1e-9 {
 			t.Errorf("%q: %v, %v, want %v", text, got, err, want)
 		}
 	}
@@ -27,7 +27,7 @@ func TestIntervalsOfTableProperties(t *testing.T) {
 		"1 day 2", "--1 day", "1..5 seconds", ". seconds", "-", "+ -", "1day", "P30D", "interval '30' days",
 		"intervals 3 days", "1 dayss",
 	} {
-		if got, err := Parse(text); err == nil {
+		if got, err := ParseInterval(text); err == nil {
 			t.Errorf("%q is read as %v seconds", text, got)
 		}
 	}
@@ -37,11 +37,12 @@ func FuzzInterval(f *testing.F) {
 	f.Add("interval 30 days")
 	f.Add("+ 1 week -0.5 seconds")
 	f.Fuzz(func(t *testing.T, text string) {
-		seconds, err := Parse(text)
+		seconds, err := ParseInterval(text)
 		if err != nil {
 			return
 		}
-		if again, err := Parse("interval 1 day " + text); err == nil && !math.IsInf(seconds, 0) && again < seconds {
+		again, err := ParseInterval("interval 1 day " + text)
+		if err == nil && !math.IsInf(seconds, 0) && again < seconds {
 			t.Errorf("%q has %v seconds, and with a day before it %v", text, seconds, again)
 		}
 	})

@@ -1,5 +1,5 @@
 //go:build !assert
 
-package bytepool
+package freelist
 
 func poison([]byte) {}

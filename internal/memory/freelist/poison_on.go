@@ -1,6 +1,6 @@
 //go:build assert
 
-package bytepool
+package freelist
 
 // poison overwrites a freed buffer, so that a late reader fails its test.
 func poison(b []byte) {

@@ -1,4 +1,4 @@
-package bytepool
+package freelist
 
 import (
 	"cmp"
@@ -21,10 +21,10 @@ func TestEachClassOfBuffersHasOneSize(t *testing.T) {
 
 func TestReusedBuffersHaveTheRequestedLength(t *testing.T) {
 	for _, n := range []int{0, 8, 1, 1000, 1024, 900, 1025} {
-		b := Get(int64(n))
+		b := GetBytes(int64(n))
 		if len(*b) != n {
 			t.Errorf("got %d bytes, want %d", len(*b), n)
 		}
-		Put(b)
+		PutBytes(b)
 	}
 }

@@ -1,5 +1,4 @@
-// Package interval parses the intervals in table properties.
-package interval
+package property
 
 import (
 	"fmt"
@@ -13,9 +12,9 @@ var units = map[string]float64{
 	"week": 7 * 86400, "day": 86400, "hour": 3600, "minute": 60, "second": 1, "millisecond": 1e-3, "microsecond": 1e-6,
 }
 
-// Parse parses an interval as Spark does in table properties, such as "interval 30 days" or "1 week 12 hours".
+// ParseInterval parses an interval as Spark does in table properties, such as "interval 30 days" or "1 week 12 hours".
 // It returns the length in seconds.
-func Parse(text string) (seconds float64, err error) {
+func ParseInterval(text string) (seconds float64, err error) {
 	words := strings.Fields(strings.ToLower(text))
 	if len(words) > 0 && words[0] == "interval" {
 		words = words[1:]

@@ -1,5 +1,4 @@
-// Package naming tells what the name of a table's file promises.
-package naming
+package filename
 
 import (
 	"path"
