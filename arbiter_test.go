@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"errors"
@@ -8,10 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arbiter"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -51,7 +53,7 @@ func TestAppendsToACatalogsTable(t *testing.T) {
 			time.Sleep(storetest.Trip)
 			return true, nil
 		}
-		table, err := Open(t.Context(), store, Options{OnError: func(err error) { t.Error(err) }})
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{OnError: func(err error) { t.Error(err) }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +65,7 @@ func TestAppendsToACatalogsTable(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			txn.Actions = append(txn.Actions, file(i))
+			txn.Actions = append(txn.Actions, logonly.File(i))
 			before := proposals
 			trips, sent := distant.Trips(func() {
 				if _, err := table.Commit(t.Context(), txn); err != nil {
@@ -113,13 +115,13 @@ func TestAppendsToACatalogsTable(t *testing.T) {
 func TestACatalogsTableNeedsTheCatalog(t *testing.T) {
 	mem := &storetest.Mem{}
 	store := newManaged(t, mem)
-	if _, err := Open(t.Context(), mem, Options{}); !errors.Is(err, deltalog.ErrCatalogManaged) ||
+	if _, err := deltaskip.Open(t.Context(), mem, deltaskip.Options{}); !errors.Is(err, deltalog.ErrCatalogManaged) ||
 		!strings.Contains(err.Error(), "uc://") {
 		t.Errorf("%v", err)
 	}
 	wrapped := storetest.Faulty(storetest.Distant(store), func(storetest.Call) storetest.Fault { return nil })
-	table := open(t, wrapped, Options{})
-	mustAppend(t, table, 0)
+	table := open(t, wrapped, deltaskip.Options{})
+	logonly.MustAppend(t, table, 0)
 	if _, err := table.UnusedFiles(t.Context()); err == nil {
 		t.Error("VACUUM is not refused")
 	}
@@ -142,11 +144,11 @@ func TestACatalogsTableNeedsTheCatalog(t *testing.T) {
 // TestWhatIsLeftToTheCatalog: the catalog's own refusals and this library's name what was refused, and nothing is
 // written.
 func TestWhatIsLeftToTheCatalog(t *testing.T) {
-	table := open(t, newManaged(t, &storetest.Mem{}), Options{})
-	mustAppend(t, table, 0)
+	table := open(t, newManaged(t, &storetest.Mem{}), deltaskip.Options{})
+	logonly.MustAppend(t, table, 0)
 	head := table.Head()
-	added, gone := file(1), file(2)
-	moved, from := *added, File{Add: gone}.Remove()
+	added, gone := logonly.File(1), logonly.File(2)
+	moved, from := *added, deltaskip.File{Add: gone}.Remove()
 	moved.DataChange, from.DataChange = false, false
 	metadata := *head.Metadata
 	metadata.CreatedTime = nil

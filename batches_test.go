@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -50,13 +51,13 @@ func TestCommitsThatNumberedBatchesRead(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer other.Close()
-				first := []deltaskip.Action{file(0)}
+				first := []deltaskip.Action{logonly.File(0)}
 				for i := range c.applications {
 					first = append(first, &deltaskip.Txn{AppID: fmt.Sprint(i)})
 				}
-				commitActions(ctx, other, first...)
+				mustCommit(t, other, first...)
 
-				var store logstore.Store = besideSpark{mem}
+				var store logstore.Store = sparkMayOverwrite{mem}
 				if c.safe {
 					store = mem
 				}
@@ -72,7 +73,7 @@ func TestCommitsThatNumberedBatchesRead(t *testing.T) {
 				for round, call := range strings.Fields(c.calls) {
 					for range between {
 						number++
-						commitActions(ctx, other, &deltaskip.Txn{AppID: "other", Version: number})
+						mustCommit(t, other, &deltaskip.Txn{AppID: "other", Version: number})
 						time.Sleep(time.Second) // for its checksum file
 					}
 					time.Sleep(2 * time.Minute)
@@ -87,7 +88,7 @@ func TestCommitsThatNumberedBatchesRead(t *testing.T) {
 					}
 					switch call {
 					case "batch":
-						commitActions(ctx, job, &deltaskip.Txn{AppID: "job", Version: number})
+						mustCommit(t, job, &deltaskip.Txn{AppID: "job", Version: number})
 					case "lookup":
 						if last, err := job.LastBatch(ctx, "other"); err != nil || last.Version != number {
 							t.Fatalf("the last batch is %+v: %v", last, err)
@@ -103,5 +104,17 @@ func TestCommitsThatNumberedBatchesRead(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func mustCommit(t *testing.T, table *deltaskip.Table, actions ...deltaskip.Action) {
+	t.Helper()
+	txn, err := table.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	txn.Actions = actions
+	if _, err := table.Commit(t.Context(), txn); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
@@ -11,10 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -62,14 +64,14 @@ func newBurial(t *testing.T) *burial {
 			b.before(op)
 		}
 	}}
-	create(t, b.mem, "x")
+	logonly.Create(t, b.mem, "x")
 	b.mem.SetModTime(deltalog.CommitName(0), time.Now())
 	b.write(1, fileNamed("one"))
 	return b
 }
 
 func fileNamed(path string) *action.Add {
-	add := file(0)
+	add := logonly.File(0)
 	add.Path = path
 	return add
 }
@@ -155,7 +157,7 @@ func lateBatch() []action.Action {
 func (b *burial) resend(send func() error) {
 	b.Helper()
 	err := send()
-	if err != nil && !errors.Is(err, ErrAlreadyCommitted) {
+	if err != nil && !errors.Is(err, deltaskip.ErrAlreadyCommitted) {
 		err = send()
 	}
 	if err != nil {
@@ -167,8 +169,8 @@ func (b *burial) resend(send func() error) {
 }
 
 type (
-	beginFunc  = func(context.Context) (*Transaction, error)
-	commitFunc = func(context.Context, *Transaction) (Committed, error)
+	beginFunc  = func(context.Context) (*deltaskip.Transaction, error)
+	commitFunc = func(context.Context, *deltaskip.Transaction) (deltaskip.Committed, error)
 )
 
 // sender returns a function that commits the batch in a new transaction. The committer has read version 1 by then.
@@ -214,21 +216,23 @@ var batchSenders = map[string]func(*burial) func() error{
 	},
 	"joiner": func(b *burial) func() error {
 		g := b.group()
-		joiner := &conflict.Joiner[int, *Transaction]{Committer: g}
-		joiner.Build = func(_ context.Context, calls []*Transaction) (*Transaction, error) { return calls[0], nil }
-		return b.sender(g.Begin, func(ctx context.Context, txn *Transaction) (Committed, error) {
+		joiner := &conflict.Joiner[int, *deltaskip.Transaction]{Committer: g}
+		joiner.Build = func(_ context.Context, calls []*deltaskip.Transaction) (*deltaskip.Transaction, error) {
+			return calls[0], nil
+		}
+		return b.sender(g.Begin, func(ctx context.Context, txn *deltaskip.Transaction) (deltaskip.Committed, error) {
 			return joiner.Commit(ctx, []int{1}, txn)
 		})
 	},
 	"table": func(b *burial) func() error {
-		table := open(b.T, b.store, Options{})
+		table := open(b.T, b.store, deltaskip.Options{})
 		return b.sender(table.Begin, table.Commit)
 	},
 	"transact": func(b *burial) func() error {
-		table := open(b.T, b.store, Options{})
+		table := open(b.T, b.store, deltaskip.Options{})
 		return func() error {
-			o := ChangeOptions{Actions: lateBatch()[1:]}
-			_, err := table.TransactWith(b.Context(), o, func(*Tx) error { return nil })
+			o := deltaskip.ChangeOptions{Actions: lateBatch()[1:]}
+			_, err := table.TransactWith(b.Context(), o, func(*deltaskip.Tx) error { return nil })
 			return err
 		}
 	},
@@ -292,8 +296,8 @@ var burialMoments = map[string]func(*burial){
 }
 
 // oldTransaction returns a transaction with the batch that has read version 1.
-func (b *burial) oldTransaction() *Transaction {
-	txn := &Transaction{}
+func (b *burial) oldTransaction() *deltaskip.Transaction {
+	txn := &deltaskip.Transaction{}
 	b.must(txn.ReadFrom(b.snapshot()))
 	txn.Actions = lateBatch()
 	b.must(b.mem.Put(b.Context(), "batch", nil)) // a committer looks for the files of an old transaction
@@ -311,7 +315,7 @@ func (b *burial) wantRealFiles(paths []string) {
 func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 	routes := map[string]func(*burial) func(){
 		"last batch": func(b *burial) func() {
-			table := open(b.T, b.store, Options{})
+			table := open(b.T, b.store, deltaskip.Options{})
 			return func() {
 				if last, err := table.LastBatch(b.Context(), lateApp); last != nil || err != nil {
 					b.Errorf("%+v, %v", last, err)
@@ -319,14 +323,14 @@ func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 			}
 		},
 		"files of a table": func(b *burial) func() {
-			table := open(b.T, b.store, Options{})
-			_, _, err := table.BeginWhere(b.Context(), Read{SQL: "id >= 0"})
+			table := open(b.T, b.store, deltaskip.Options{})
+			_, _, err := table.BeginWhere(b.Context(), deltaskip.Read{SQL: "id >= 0"})
 			b.must(err)
 			return func() {
 				b.must(table.Refresh(b.Context()))
-				_, files, err := table.BeginWhere(b.Context(), Read{SQL: "id >= 0"})
+				_, files, err := table.BeginWhere(b.Context(), deltaskip.Read{SQL: "id >= 0"})
 				b.must(err)
-				b.wantRealFiles(paths(files))
+				b.wantRealFiles(logonly.Paths(files))
 			}
 		},
 		"new snapshot": func(b *burial) func() {
@@ -405,7 +409,7 @@ func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 
 func (b *burial) wantVersionGone(id string) {
 	b.Helper()
-	fate, err := b.committer().Resolve(b.Context(), &OutcomeUnknownError{Version: buriedVersion, TxnID: id})
+	fate, err := b.committer().Resolve(b.Context(), &deltaskip.OutcomeUnknownError{Version: buriedVersion, TxnID: id})
 	if fate != conflict.VersionGone || err != nil {
 		b.Errorf("%v, %v", fate, err)
 	}
@@ -452,8 +456,9 @@ func TestACommitterDoesNotBeginWithALateVersionZero(t *testing.T) {
 		b.must(b.mem.Delete(t.Context(), deltalog.CommitName(0)))
 		b.write(0, append(lateBatch(), creation...)...)
 		c := b.committer()
-		_, err := c.Commit(t.Context(), &Transaction{ReadVersion: -1, Actions: append(lateBatch(), creation...)})
-		if !errors.Is(err, ErrConflict) || errors.Is(err, ErrAlreadyCommitted) {
+		txn := &deltaskip.Transaction{ReadVersion: -1, Actions: append(lateBatch(), creation...)}
+		_, err := c.Commit(t.Context(), txn)
+		if !errors.Is(err, deltaskip.ErrConflict) || errors.Is(err, deltaskip.ErrAlreadyCommitted) {
 			t.Errorf("creating the table again: %v", err)
 		}
 		b.resend(b.sender(c.Begin, c.Commit))

@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
@@ -30,7 +31,7 @@ func (likeS3) SparkOverwrites() bool { return true }
 func coldTable(t *testing.T) *bucket.Bucket {
 	b := new(bucket.Bucket)
 	store := b.Connect(bucket.Line{})
-	table, err := CreateFor[order](t.Context(), store, Definition{}, Options{})
+	table, err := deltaskip.CreateFor[order](t.Context(), store, deltaskip.Definition{}, deltaskip.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,10 +47,10 @@ func coldTable(t *testing.T) *bucket.Bucket {
 			t.Fatal(err)
 		}
 	}
-	table = open(t, store, Options{})
+	table = open(t, store, deltaskip.Options{})
 	defer table.Close()
 	for id := range int64(1 + coldCommits) { // the first of them is due for a checkpoint
-		if _, err := AppendRows(t.Context(), table, []order{{id}}); err != nil {
+		if _, err := deltaskip.AppendRows(t.Context(), table, []order{{id}}); err != nil {
 			t.Fatal(err)
 		}
 		if err := table.Wait(t.Context()); err != nil {
@@ -66,21 +67,21 @@ func TestColdCalls(t *testing.T) {
 		b := coldTable(t)
 		for _, tt := range []struct {
 			name            string
-			call            func(context.Context, *Table) error
+			call            func(context.Context, *deltaskip.Table) error
 			requests, trips int64 // the most
 		}{
-			{"look up a row", func(ctx context.Context, table *Table) error {
-				for _, err := range ScanRows[order](ctx, table, Where("id = 1")) {
+			{"look up a row", func(ctx context.Context, table *deltaskip.Table) error {
+				for _, err := range deltaskip.ScanRows[order](ctx, table, deltaskip.Where("id = 1")) {
 					return err
 				}
 				return errors.New("the row is missing")
 			}, coldCommits + 20, 10},
-			{"append a row", func(ctx context.Context, table *Table) error {
-				_, err := AppendRows(ctx, table, []order{{-1}})
+			{"append a row", func(ctx context.Context, table *deltaskip.Table) error {
+				_, err := deltaskip.AppendRows(ctx, table, []order{{-1}})
 				return err
 			}, lookBack + 20, 7},
-			{"upsert a row", func(ctx context.Context, table *Table) error {
-				_, err := UpsertRows(ctx, table, []order{{1}}, "id")
+			{"upsert a row", func(ctx context.Context, table *deltaskip.Table) error {
+				_, err := deltaskip.UpsertRows(ctx, table, []order{{1}}, "id")
 				return err
 			}, lookBack + coldCommits + 30, 12},
 		} {
@@ -91,7 +92,7 @@ func TestColdCalls(t *testing.T) {
 			_, readBefore := b.Transferred()
 			began := time.Now()
 
-			table := open(t, store, Options{})
+			table := open(t, store, deltaskip.Options{})
 			if err := tt.call(t.Context(), table); err != nil {
 				t.Fatal(err)
 			}

@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -94,7 +95,7 @@ func TestWritersContinueTheOldVersionsOfACopiedLog(t *testing.T) {
 		s, err := b.log().Snapshot(b.Context(), deltalog.SnapshotOptions{Version: &read})
 		b.must(err)
 		defer s.Close()
-		txn := &Transaction{}
+		txn := &deltaskip.Transaction{}
 		b.must(txn.ReadFrom(s))
 		txn.Actions = lateBatch()
 		if got, err := b.committer().Commit(b.Context(), txn); got.Version != copiedNewest+1 || err != nil {

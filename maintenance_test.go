@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"bytes"
@@ -16,11 +16,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -44,18 +45,25 @@ func checkpoints(t *testing.T, store logstore.Store) (versions []int) {
 	return versions
 }
 
+func awaitBackground(t *testing.T, table *deltaskip.Table) {
+	t.Helper()
+	if err := table.Wait(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestCheckpointsAreWrittenWhileCommitting(t *testing.T) {
 	for _, disabled := range []bool{false, true} {
-		store := newStore(t)
-		table, err := Open(t.Context(), store, Options{
+		store := logonly.NewStore(t)
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{
 			NoMaintenance: disabled, OnError: func(err error) { t.Error(err) },
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i := range 25 {
-			mustAppend(t, table, i*10)
-			table.jobs.maintenance.Wait()
+			logonly.MustAppend(t, table, i*10)
+			awaitBackground(t, table)
 		}
 		table.Close()
 		want := "[10 20]"
@@ -71,12 +79,12 @@ func TestCheckpointsAreWrittenWhileCommitting(t *testing.T) {
 // Commits don't wait for checkpoints.
 func TestCheckpointsTakeNoTimeFromCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		distant := storetest.Distant(newStore(t))
-		table := open(t, distant, Options{})
+		distant := storetest.Distant(logonly.NewStore(t))
+		table := open(t, distant, deltaskip.Options{})
 		work := 300 * time.Millisecond
 		trips, _ := distant.Trips(func() {
 			for i := range 50 {
-				mustAppendAfter(t, table, work, i)
+				logonly.MustAppendAfter(t, table, work, i)
 			}
 		})
 		if want := 50 + int(50*work/storetest.Trip); trips != want {
@@ -91,84 +99,18 @@ func TestCheckpointsTakeNoTimeFromCommits(t *testing.T) {
 
 // Programs that run for a short time write checkpoints, too.
 func TestCloseWaitsForTheCheckpoint(t *testing.T) {
-	store := newStore(t)
+	store := logonly.NewStore(t)
 	for i := range 12 {
-		table, err := Open(t.Context(), store, Options{})
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		mustAppend(t, table, i*10)
+		logonly.MustAppend(t, table, i*10)
 		table.Close()
 	}
 	if got := fmt.Sprint(checkpoints(t, store)); got != "[10]" {
 		t.Errorf("checkpoints of versions %s", got)
 	}
-}
-
-// Whatever their age, the files of a commit stay as long as it may still become a part of the table.
-func TestFilesOfOpenCommitsAreKept(t *testing.T) {
-	mem := newStore(t).(*storetest.Mem)
-	table := open(t, mem, Options{NoChecksums: true})
-	add := file(0)
-	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
-	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
-		t.Fatal(err)
-	}
-	mem.SetModTime(add.Path, time.Now().Add(-100*24*time.Hour))
-	unused := func() int {
-		t.Helper()
-		u, err := table.UnusedFiles(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return len(u.Files)
-	}
-	if n := unused(); n != 1 {
-		t.Fatalf("%d files are unused before the commit", n)
-	}
-	txn, err := table.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	txn.Actions = append(txn.Actions, add)
-	table.state.Pending.Begin(txn)
-	if n := unused(); n != 0 {
-		t.Errorf("%d files are unused during the commit", n)
-	}
-	table.state.Pending.End(txn, fmt.Errorf("commit: %w", &conflict.OutcomeUnknownError{TxnID: "id"}))
-	if n := unused(); n != 0 {
-		t.Errorf("%d files are unused while the outcome is unknown", n)
-	}
-	table.state.Pending.Resolve("id")
-	if n := unused(); n != 1 {
-		t.Errorf("%d files are unused after the commit has failed", n)
-	}
-}
-
-// A file may be old when a program adds it to the table. A list of unused files that was made before still has it.
-func TestFilesOfCommitsThatBeganSinceAreKept(t *testing.T) {
-	mem := newStore(t).(*storetest.Mem)
-	table := open(t, mem, Options{NoChecksums: true, NoMaintenance: true})
-	add := file(0)
-	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
-	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
-		t.Fatal(err)
-	}
-	mem.SetModTime(add.Path, time.Now().Add(-100*24*time.Hour))
-	u, err := table.UnusedFiles(t.Context())
-	if err != nil || len(u.Files) != 1 {
-		t.Fatalf("%+v, %v", u, err)
-	}
-	txn, err := table.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	txn.Actions = append(txn.Actions, add)
-	table.state.Pending.Begin(txn)
-	if n, _, err := u.Delete(t.Context()); n != 0 || err != nil {
-		t.Errorf("%d files are deleted during the commit, %v", n, err)
-	}
-	table.state.Pending.End(txn, nil)
 }
 
 // The time zone of a program's predicates isn't that of the partition values, which other programs may have written.
@@ -181,15 +123,15 @@ func TestTheZoneOfPredicatesIsNotThatOfPartitionValues(t *testing.T) {
 	d := definition.Options{
 		PartitionBy: []string{"hour"}, Properties: map[string]string{"delta.checkpoint.writeStatsAsStruct": "true"},
 	}
-	table, err := Create(t.Context(), store, columns, d, Options{Zone: time.FixedZone("", 5*3600)})
+	table, err := deltaskip.Create(t.Context(), store, columns, d, deltaskip.Options{Zone: time.FixedZone("", 5*3600)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	noon := "2026-01-31 12:00:00" // in UTC
 	for i := range 10 {
-		add := file(i)
+		add := logonly.File(i)
 		add.Path, add.PartitionValues = fmt.Sprintf("%d.parquet", i), map[string]*string{"hour": &noon}
-		if _, err := appendFile(t.Context(), table, add); err != nil {
+		if _, err := logonly.Append(t.Context(), table, add); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -212,19 +154,19 @@ func TestTheZoneOfPredicatesIsNotThatOfPartitionValues(t *testing.T) {
 	}
 }
 
-// Invariant 5.
+// Invariant 5 of package deltaskip.
 func TestErrorsInTheBackgroundAreLoggedByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logged bytes.Buffer
 		defer slog.SetDefault(slog.Default())
 		slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
-		table := open(t, storetest.Faulty(newStore(t), func(c storetest.Call) storetest.Fault {
+		table := open(t, storetest.Faulty(logonly.NewStore(t), func(c storetest.Call) storetest.Fault {
 			if strings.HasSuffix(c.Name, ".crc") {
 				return storetest.Fail(logstore.ErrDenied)
 			}
 			return nil
-		}), Options{})
-		mustAppend(t, table, 0)
+		}), deltaskip.Options{})
+		logonly.MustAppend(t, table, 0)
 		table.Close()
 		if text := logged.String(); !strings.Contains(text, "checksum file of version 1") ||
 			!strings.Contains(text, "denied") {
@@ -237,12 +179,12 @@ func TestErrorsInTheBackgroundAreLoggedByDefault(t *testing.T) {
 func TestTheWaitForFilesEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate, stalls := make(chan struct{}), false
-		table := open(t, storetest.Faulty(newStore(t), func(storetest.Call) storetest.Fault {
+		table := open(t, storetest.Faulty(logonly.NewStore(t), func(storetest.Call) storetest.Fault {
 			if stalls {
 				return storetest.Delay(gate)
 			}
 			return nil
-		}), Options{})
+		}), deltaskip.Options{})
 		stalls = true
 		var first sync.WaitGroup
 		first.Go(func() {
@@ -264,10 +206,10 @@ func TestTheWaitForFilesEndsWithItsContext(t *testing.T) {
 // storeWithLostFile has one file, which the checkpoint of version 2 lacks. Version 1 has a checksum file. If provable
 // is true, so has version 2.
 func storeWithLostFile(t *testing.T, provable bool) logstore.Store {
-	store := newStore(t)
-	table := open(t, store, Options{})
-	lost := file(0)
-	if _, err := appendFile(t.Context(), table, lost); err != nil {
+	store := logonly.NewStore(t)
+	table := open(t, store, deltaskip.Options{})
+	lost := logonly.File(0)
+	if _, err := logonly.Append(t.Context(), table, lost); err != nil {
 		t.Fatal(err)
 	}
 	table.Close()
@@ -304,16 +246,16 @@ func storeWithLostFile(t *testing.T, provable bool) logstore.Store {
 // rows, and all that OnError was told.
 func appendToVersion10(t *testing.T, store logstore.Store) (rows int64, reported error) {
 	var mu sync.Mutex
-	table := open(t, store, Options{OnError: func(err error) {
+	table := open(t, store, deltaskip.Options{OnError: func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		reported = errors.Join(reported, err)
 	}})
 	for version := 3; version <= 10; version++ {
-		mustAppend(t, table, version*10)
-		table.jobs.maintenance.Wait()
+		logonly.MustAppend(t, table, version*10)
+		awaitBackground(t, table)
 		var err error
-		rows, err = table.Count(t.Context(), Query{})
+		rows, err = table.Count(t.Context(), deltaskip.Query{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -343,9 +285,9 @@ func TestStoppedMaintenanceLeavesWritesWorking(t *testing.T) {
 }
 
 func TestTableStopsCopyingAWrongSum(t *testing.T) {
-	store := newStore(t)
-	table := open(t, store, Options{})
-	mustAppend(t, table, 0)
+	store := logonly.NewStore(t)
+	table := open(t, store, deltaskip.Options{})
+	logonly.MustAppend(t, table, 0)
 	table.Close()
 	text, _, err := store.Get(t.Context(), deltalog.CommitName(1), 1<<20)
 	if err == nil {
@@ -354,11 +296,10 @@ func TestTableStopsCopyingAWrongSum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	table = open(t, store, Options{OnError: func(error) {}})
+	table = open(t, store, deltaskip.Options{OnError: func(error) {}})
 	for version := 3; version <= 21; version++ { // the second checkpoint finds that the first has fewer files
-		mustAppend(t, table, version*10)
-		table.jobs.checksums.Wait()
-		table.jobs.maintenance.Wait()
+		logonly.MustAppend(t, table, version*10)
+		awaitBackground(t, table)
 	}
 	if size := table.Head().Size; size == nil || size.Files != 20 {
 		t.Errorf("the size is %v, want 20 files", size)
@@ -367,7 +308,7 @@ func TestTableStopsCopyingAWrongSum(t *testing.T) {
 
 func TestSlowCleanUpDelaysNoCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newStore(t)
+		store := logonly.NewStore(t)
 		release := make(chan struct{})
 		var cleaning atomic.Bool
 		table := open(t, storetest.Faulty(store, func(c storetest.Call) storetest.Fault {
@@ -376,14 +317,74 @@ func TestSlowCleanUpDelaysNoCheckpoint(t *testing.T) {
 			}
 			cleaning.Store(true)
 			return storetest.Delay(release)
-		}), Options{})
+		}), deltaskip.Options{})
 		defer close(release)
 		for i := range 20 {
-			mustAppend(t, table, i*10)
+			logonly.MustAppend(t, table, i*10)
 			synctest.Wait()
 		}
 		if got := fmt.Sprint(checkpoints(t, store)); got != "[10 20]" || !cleaning.Load() {
 			t.Errorf("checkpoints of versions %s; a clean-up has begun: %t", got, cleaning.Load())
+		}
+	})
+}
+
+// TestChecksumFiles: a table that was opened again needs no checkpoint, and the files are right.
+func TestChecksumFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := logonly.NewStore(t)
+		table, err := deltaskip.Open(t.Context(), store, deltaskip.Options{OnError: func(err error) { t.Error(err) }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 20 {
+			logonly.MustAppend(t, table, i)
+		}
+		table.Close()
+		s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 20 {
+			t.Errorf("%+v, %v", sum, err)
+		}
+		if err := s.Validate(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestFilesAreCountedOnce: a table without any checksum file gets one, although the head of a checkpoint lacks the
+// table's size.
+func TestFilesAreCountedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := logonly.NewStore(t)
+		writer := open(t, store, deltaskip.Options{NoChecksums: true})
+		for i := range 10 {
+			logonly.MustAppend(t, writer, i)
+		}
+		logonly.WriteCheckpoint(t, writer)
+		distant := storetest.Distant(store)
+		table := open(t, distant, deltaskip.Options{OnError: func(err error) { t.Error(err) }})
+		if table.Head().Size != nil {
+			t.Fatal("the size is known")
+		}
+		for i := range 20 { // the first commits are written while the files are counted
+			logonly.MustAppend(t, table, i)
+		}
+		synctest.Wait()
+		time.Sleep(time.Second)
+		if size := table.Head().Size; size == nil || size.Files != 30 || size.Bytes != 300 {
+			t.Errorf("%+v", size)
+		}
+		s, err := table.Snapshot(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 30 {
+			t.Errorf("%+v, %v", sum, err)
 		}
 	})
 }

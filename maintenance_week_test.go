@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
@@ -12,10 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/internal/testing/servicetest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -107,8 +109,8 @@ type week struct {
 }
 
 func (w *week) play(t *testing.T) {
-	create(t, w.store, "x")
-	table := open(t, w.store, Options{OnError: func(err error) { t.Error(err) }})
+	logonly.Create(t, w.store, "x")
+	table := open(t, w.store, deltaskip.Options{OnError: func(err error) { t.Error(err) }})
 	m := *table.Head().Metadata
 	m.Configuration = map[string]string{
 		"delta.logRetentionDuration": "interval 1 day", "delta.deletedFileRetentionDuration": "interval 1 hour",
@@ -151,19 +153,19 @@ func (w *week) play(t *testing.T) {
 }
 
 // advance makes n commits, and waits for the work in the background.
-func (w *week) advance(t *testing.T, table *Table, n int) {
+func (w *week) advance(t *testing.T, table *deltaskip.Table, n int) {
 	for range n {
 		time.Sleep(w.pause)
 		actions := []action.Action{w.file(w.newest + 1)}
 		if old := w.newest + 1 - weekFiles; old > 0 {
-			actions = append(actions, File{Add: w.file(old)}.Remove())
+			actions = append(actions, deltaskip.File{Add: w.file(old)}.Remove())
 		}
 		w.commit(t, table, actions...)
 	}
 	synctest.Wait()
 }
 
-func (w *week) commit(t *testing.T, table *Table, actions ...action.Action) {
+func (w *week) commit(t *testing.T, table *deltaskip.Table, actions ...action.Action) {
 	txn, err := table.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)

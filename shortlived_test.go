@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
@@ -13,9 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -27,11 +29,11 @@ const foreignCommit = `{"commitInfo":{"operation":"WRITE"}}` + "\n"
 // newOrders returns a store with a table that has automatic compaction.
 func newOrders(t *testing.T, checkpointInterval string) logstore.Store {
 	store := memstore.New()
-	d := Definition{Properties: map[string]string{
+	d := deltaskip.Definition{Properties: map[string]string{
 		"delta.autoOptimize.autoCompact": "true",
 		"delta.checkpointInterval":       checkpointInterval,
 	}}
-	table, err := CreateFor[order](t.Context(), store, d, Options{})
+	table, err := deltaskip.CreateFor[order](t.Context(), store, d, deltaskip.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,8 +41,8 @@ func newOrders(t *testing.T, checkpointInterval string) logstore.Store {
 	return store
 }
 
-func appendOrder(t *testing.T, table *Table) {
-	if _, err := AppendRows(t.Context(), table, []order{{1}}); err != nil {
+func appendOrder(t *testing.T, table *deltaskip.Table) {
+	if _, err := deltaskip.AppendRows(t.Context(), table, []order{{1}}); err != nil {
 		t.Error(err)
 	}
 }
@@ -65,13 +67,13 @@ func TestAClaimIsWithdrawnBeforeTheAnswer(t *testing.T) {
 		"committed":             {},
 		"the caller can't wait": {cancels: true},
 		"conflict": {
-			lastWinner: `{"protocol":{"minReaderVersion":1,"minWriterVersion":99}}` + "\n", want: ErrConflict,
+			lastWinner: `{"protocol":{"minReaderVersion":1,"minWriterVersion":99}}` + "\n", want: deltaskip.ErrConflict,
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			store := newStore(t)
+			store := logonly.NewStore(t)
 			var claimed, withdrawn atomic.Bool
 			table := open(t, lagging(store, func(c storetest.Call) {
 				isCommit := c.Op == storetest.PutIfAbsent && path.Ext(c.Name) == ".json"
@@ -89,8 +91,8 @@ func TestAClaimIsWithdrawnBeforeTheAnswer(t *testing.T) {
 				default:
 					withdrawn.Store(true)
 				}
-			}), Options{})
-			_, err := appendFile(ctx, table, file(0))
+			}), deltaskip.Options{})
+			_, err := logonly.Append(ctx, table, logonly.File(0))
 			if !errors.Is(err, tt.want) || !withdrawn.Load() && ctx.Err() == nil {
 				t.Errorf("%s: %v, withdrawn: %t", name, err, withdrawn.Load())
 			}
@@ -115,14 +117,14 @@ func TestOnlyTheLastCallWaitsForAWithdrawal(t *testing.T) {
 				time.Sleep(200 * time.Millisecond)
 				withdrawn.Store(true)
 			}
-		}), Options{NoMaintenance: true})
+		}), deltaskip.Options{NoMaintenance: true})
 		appendOnce := sync.OnceFunc(func() {
 			appendOrder(t, table)
 			if withdrawn.Load() {
 				t.Error("the append has waited for the withdrawal")
 			}
 		})
-		_, err := table.Transact(ctx, func(*Tx) error {
+		_, err := table.Transact(ctx, func(*deltaskip.Tx) error {
 			appendOnce()
 			return nil
 		})
@@ -137,14 +139,15 @@ func TestATableThatStaysOpenCompacts(t *testing.T) {
 	for left := 16; left < 20; left++ {
 		synctest.Test(t, func(t *testing.T) {
 			store := newOrders(t, "1000")
-			other := open(t, store, Options{NoMaintenance: true})
+			other := open(t, store, deltaskip.Options{NoMaintenance: true})
 			for range left {
 				appendOrder(t, other)
 			}
-			table := open(t, store, Options{})
+			table := open(t, store, deltaskip.Options{})
 			appendOrder(t, table)
 			time.Sleep(2 * time.Minute)
-			if _, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || len(files) != 1 {
+			_, files, err := table.BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
+			if err != nil || len(files) != 1 {
 				t.Errorf("%d of %d files are left: %v", len(files), left+1, err)
 			}
 		})
@@ -158,17 +161,18 @@ func TestADeferredPollSeesThatCompactionWasTurnedOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		store := newOrders(t, "1000")
-		other := open(t, store, Options{NoMaintenance: true})
+		other := open(t, store, deltaskip.Options{NoMaintenance: true})
 		for range filesBeforeDeferral {
 			appendOrder(t, other)
 		}
-		appendOrder(t, open(t, store, Options{}))
+		appendOrder(t, open(t, store, deltaskip.Options{}))
 		time.Sleep(time.Second)
-		if _, err := other.SetProperties(ctx, map[string]string{"delta.autoOptimize.autoCompact": "false"}); err != nil {
+		off := map[string]string{"delta.autoOptimize.autoCompact": "false"}
+		if _, err := other.SetProperties(ctx, off); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		_, files, err := other.BeginWhere(ctx, Read{SQL: "true"})
+		_, files, err := other.BeginWhere(ctx, deltaskip.Read{SQL: "true"})
 		if err != nil || len(files) != filesBeforeDeferral+1 {
 			t.Errorf("%d of %d files are left: %v", len(files), filesBeforeDeferral+1, err)
 		}
@@ -181,11 +185,11 @@ func TestADeferredPollReportsAStoreThatFails(t *testing.T) {
 		want  error
 	}{
 		"it refuses":   {storetest.Fail(fs.ErrPermission), fs.ErrPermission},
-		"it is silent": {storetest.Delay(nil), ErrUnfinished},
+		"it is silent": {storetest.Delay(nil), deltaskip.ErrUnfinished},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := newOrders(t, "1000")
-			other := open(t, store, Options{NoMaintenance: true})
+			other := open(t, store, deltaskip.Options{NoMaintenance: true})
 			for range filesBeforeDeferral {
 				appendOrder(t, other)
 			}
@@ -197,7 +201,7 @@ func TestADeferredPollReportsAStoreThatFails(t *testing.T) {
 				return nil
 			})
 			var reported atomic.Bool
-			table := open(t, faulty, Options{OnError: func(err error) {
+			table := open(t, faulty, deltaskip.Options{OnError: func(err error) {
 				t.Log(err)
 				if errors.Is(err, tt.want) {
 					reported.Store(true)
@@ -229,13 +233,13 @@ func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 			ctx := t.Context()
 			store := newOrders(t, "1000")
 			var version int64
-			commit := func(table *Table, files int) {
+			commit := func(table *deltaskip.Table, files int) {
 				txn, err := table.Begin(ctx)
 				if err != nil {
 					t.Fatal(err)
 				}
 				for range files {
-					txn.Actions = append(txn.Actions, file(0))
+					txn.Actions = append(txn.Actions, logonly.File(0))
 				}
 				committed, err := table.Commit(ctx, txn)
 				if err != nil {
@@ -243,7 +247,7 @@ func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 				}
 				version = committed.Version
 			}
-			loader := open(t, store, Options{NoMaintenance: true})
+			loader := open(t, store, deltaskip.Options{NoMaintenance: true})
 			commit(loader, 10)
 			commit(loader, 10) // so that the writers begin with an odd version
 			var polls atomic.Int64
@@ -255,7 +259,7 @@ func TestShortLivedWritersShareThePollsForCompaction(t *testing.T) {
 				return storetest.Fail(logstore.ErrExists)
 			})
 			for range writers {
-				table := open(t, leased, Options{})
+				table := open(t, leased, deltaskip.Options{})
 				for range tt.commits {
 					commit(table, tt.files)
 				}
@@ -283,7 +287,7 @@ func TestNoRequestFollowsWait(t *testing.T) {
 			if frozen.Load() {
 				t.Errorf("%s of %s after Wait", c.Op, c.Name)
 			}
-		}), Options{})
+		}), deltaskip.Options{})
 		const calls = 24
 		for range calls {
 			appendOrder(t, table)
@@ -302,21 +306,21 @@ func TestNoRequestFollowsWait(t *testing.T) {
 
 func TestWaitEndsBesideBusyWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newStore(t)
+		store := logonly.NewStore(t)
 		table := open(t, lagging(store, func(c storetest.Call) {
 			if strings.Contains(c.Name, ".checkpoint.") || path.Ext(c.Name) == ".crc" {
 				time.Sleep(100 * time.Millisecond) // so that these jobs fall behind
 			}
-		}), Options{})
+		}), deltaskip.Options{})
 		for range 10 {
-			mustAppend(t, table, 0)
+			logonly.MustAppend(t, table, 0)
 		}
 		var waited atomic.Bool
 		var waiting sync.WaitGroup
 		defer waiting.Wait()
 		waiting.Go(func() { waited.Store(table.Wait(t.Context()) == nil) })
 		for range 80 {
-			mustAppend(t, table, 0)
+			logonly.MustAppend(t, table, 0)
 		}
 		if !waited.Load() || !slices.Contains(checkpoints(t, store), 10) {
 			t.Errorf("waited: %t, checkpoints: %v", waited.Load(), checkpoints(t, store))
@@ -332,7 +336,7 @@ func TestWaitEndsWithItsContextOrWithClose(t *testing.T) {
 			}
 			return nil
 		})
-		table := open(t, silent, Options{OnError: func(error) {}})
+		table := open(t, silent, deltaskip.Options{OnError: func(error) {}})
 		appendOrder(t, table)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -1,14 +1,13 @@
 package deltaskip
 
+// These tests look inside a table. All others are in internal/testing, by subject.
+
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"log/slog"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,35 +19,16 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/log/backlog"
+	"github.com/deltaskip/deltaskip/internal/memory/budget"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/predicate"
 )
-
-// newStore returns a store with a table that has the column id.
-func newStore(t testing.TB) logstore.Store {
-	t.Helper()
-	store := &storetest.Mem{}
-	create(t, store, "x")
-	return store
-}
-
-func create(t testing.TB, store logstore.Store, id string) {
-	t.Helper()
-	text := append(action.Append(nil, &action.Protocol{MinReaderVersion: 1, MinWriterVersion: 2}), '\n')
-	text = append(action.Append(text, &action.Metadata{
-		ID: id, Format: action.Format{Provider: "parquet"}, PartitionColumns: []string{},
-		SchemaString:  `{"type":"struct","fields":[{"name":"id","type":"long","nullable":false,"metadata":{}}]}`,
-		Configuration: map[string]string{"delta.isolationLevel": "Serializable"},
-	}), '\n')
-	if err := store.PutIfAbsent(t.Context(), deltalog.CommitName(0), text); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func open(t testing.TB, store logstore.Store, o Options) *Table {
 	t.Helper()
@@ -60,178 +40,18 @@ func open(t testing.TB, store logstore.Store, o Options) *Table {
 	return table
 }
 
-var names atomic.Int64
-
-// file makes an add whose ids are from to from+9.
-func file(from int) *action.Add {
-	return &action.Add{
-		Path: fmt.Sprintf("part-%d.parquet", names.Add(1)), PartitionValues: map[string]*string{}, Size: 10,
-		DataChange: true,
-		Stats: fmt.Sprintf(`{"numRecords":10,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`,
-			from, from+9),
-	}
-}
-
-func appendFile(ctx context.Context, table *Table, add *action.Add) (int64, error) {
-	txn, err := table.Begin(ctx)
-	if err != nil {
-		return 0, err
-	}
-	txn.Actions = append(txn.Actions, add)
-	committed, err := table.Commit(ctx, txn)
-	return committed.Version, err
-}
-
-func mustAppend(t testing.TB, table *Table, from int) {
-	t.Helper()
-	if _, err := appendFile(t.Context(), table, file(from)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// mustAppendAfter is like mustAppend for a program that takes some time to write the file.
-func mustAppendAfter(t testing.TB, table *Table, work time.Duration, from int) {
-	t.Helper()
-	txn, err := table.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(work)
-	txn.Actions = []action.Action{file(from)}
-	if _, err := table.Commit(t.Context(), txn); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func paths(files []File) (paths []string) {
-	for _, f := range files {
-		paths = append(paths, f.Path)
-	}
-	slices.Sort(paths)
-	return paths
-}
-
-// TestAppendsTakeOneWriteAndOneReadEach opens a table and appends to it a hundred times.
-func TestAppendsTakeOneRequestEach(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		distant := storetest.Distant(newStore(t))
-		var table *Table
-		opening, sent := distant.Trips(func() {
-			var err error
-			if table, err = Open(t.Context(), distant, Options{NoMaintenance: true}); err != nil {
-				t.Fatal(err)
-			}
-		})
-		if opening > 5 {
-			t.Errorf("opening took %d round trips: %v", opening, sent)
-		}
-		// A committer that writes without a pause leaves the log to others after 64 commits.
-		work := 300 * time.Millisecond
-		trips, sent := distant.Trips(func() {
-			for i := range 100 {
-				mustAppendAfter(t, table, work, i)
-			}
-		})
-		table.Close()
-		count := map[string]int{}
-		for _, r := range sent {
-			_, kind, _ := strings.Cut(r.Name, ".")
-			count[string(r.Op)+" "+kind]++
-		}
-		sums := count["PutIfAbsent crc"]
-		delete(count, "PutIfAbsent crc")
-		count["Get json"] += count["Open json"] // either confirms the table
-		delete(count, "Open json")
-		if want := map[string]int{"PutIfAbsent json": 100, "Get json": 100}; trips != 100+int(100*work/storetest.Trip) ||
-			!maps.Equal(count, want) {
-			t.Errorf("100 appends took %d round trips and %v", trips, count)
-		}
-		if sums == 0 || sums > 100 {
-			t.Errorf("%d checksum files for 100 appends", sums)
-		}
-	})
-}
-
-// TestBeginWhereTakesOneRoundTrip: files in memory answer again and again.
-func TestBeginWhereTakesNoRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		distant := storetest.Distant(newStore(t))
-		table := open(t, distant, Options{NoChecksums: true, NoMaintenance: true})
-		for i := range 5 {
-			mustAppend(t, table, 10*i)
-		}
-		ask := func() {
-			if _, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "id = 25"}); err != nil ||
-				len(files) != 1 || files[0].AllMatch {
-				t.Fatal(files, err)
-			}
-		}
-		ask()
-		for range 10 {
-			if trips, sent := distant.Trips(ask); trips != 1 {
-				t.Errorf("%d round trips: %v", trips, sent)
-			}
-			mustAppend(t, table, 1000)
-		}
-	})
-}
-
-// TestTransactionsSayWhatTheyRead: a row that the predicate selects conflicts, another one doesn't.
-func TestTransactionsSayWhatTheyRead(t *testing.T) {
-	store := newStore(t)
-	table, other := open(t, store, Options{}), open(t, store, Options{})
-	for i := range 3 {
-		mustAppend(t, table, 10*i)
-	}
-	for _, tt := range []struct {
-		name     string
-		appended int
-		conflict bool
-	}{{"a row elsewhere", 500, false}, {"a row that the predicate selects", 5, true}} {
-		txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "id < 10"})
-		if err != nil || len(files) != 1 || !files[0].AllMatch {
-			t.Fatal(files, err)
-		}
-		txn.Actions = append(txn.Actions, files[0].Remove(), file(0))
-		mustAppend(t, other, tt.appended)
-		if _, err = table.Commit(t.Context(), txn); errors.Is(err, conflict.ErrConflict) != tt.conflict ||
-			err != nil && !tt.conflict {
-			t.Errorf("%s: %v", tt.name, err)
-		}
-	}
-	// Both remove the same file.
-	first, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "id BETWEEN 15 AND 19"})
-	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
-	}
-	if err := other.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	second, files, err := other.BeginWhere(t.Context(), conflict.Read{SQL: "id BETWEEN 15 AND 19"})
-	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
-	}
-	first.Actions, second.Actions = append(first.Actions, files[0].Remove()), append(second.Actions, files[0].Remove())
-	if _, err := table.Commit(t.Context(), first); err != nil {
-		t.Error(err)
-	}
-	if _, err := other.Commit(t.Context(), second); !errors.Is(err, conflict.ConcurrentDeleteRead) {
-		t.Errorf("%v", err)
-	}
-}
-
 // TestManyWriters lets goroutines of two tables change one log. Each moves a value from one file to another, so that
 // the number of files stays the same. At the end, all files must be there, once.
 func TestManyWriters(t *testing.T) {
 	mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
 	defer mem.AssertSize(t, 0)
-	store := newStore(t)
+	store := logonly.NewStore(t)
 	var o Options
 	o.Commit.Memory = mem
 	tables := []*Table{open(t, store, o), open(t, store, o)}
 	const values, moves = 12, 15
 	for i := range values {
-		mustAppend(t, tables[0], 10*i)
+		logonly.MustAppend(t, tables[0], 10*i)
 	}
 	if err := tables[1].Refresh(t.Context()); err != nil {
 		t.Fatal(err)
@@ -257,7 +77,7 @@ func TestManyWriters(t *testing.T) {
 							value, files[0].Path, txn.ReadVersion, fresh, err)
 					}
 				}
-				txn.Actions = append(txn.Actions, files[0].Remove(), file(value))
+				txn.Actions = append(txn.Actions, files[0].Remove(), logonly.File(value))
 				_, err = table.Commit(t.Context(), txn)
 				switch {
 				case err == nil:
@@ -298,157 +118,18 @@ func TestManyWriters(t *testing.T) {
 	t.Logf("%d conflicts", conflicts.Load())
 }
 
-// TestMemoryChangesNoAnswer: a table whose files can't be kept in memory is read from the log.
-func TestMemoryChangesNoAnswer(t *testing.T) {
-	store := newStore(t)
-	writer := open(t, store, Options{})
-	tables := []*Table{
-		open(t, store, Options{}), open(t, store, Options{MaxFileBytes: 1}),
-		open(t, store, Options{MaxFileBytes: 3000}), open(t, store, Options{MaxFileBytes: -1}),
-	}
-	for i := range 30 {
-		mustAppend(t, writer, i*7%100)
-		if i == 10 {
-			writeCheckpoint(t, writer)
-		}
-		read := conflict.Read{SQL: fmt.Sprintf("id < %d", i*11%100)}
-		var want []string
-		for n, table := range tables {
-			if err := table.Refresh(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			_, files, err := table.BeginWhere(t.Context(), read)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n == 0 {
-				want = paths(files)
-			} else if got := paths(files); !slices.Equal(got, want) {
-				t.Errorf("table %d, %s: %v, want %v", n, read, got, want)
-			}
-		}
-	}
-}
-
-func writeCheckpoint(t testing.TB, table *Table) {
-	t.Helper()
-	s, err := table.Snapshot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	state, err := s.State(t.Context())
-	if err == nil {
-		_, err = checkpoint.Write(t.Context(), table.log.Store(), state,
-			checkpoint.WriteOptions{Stats: checkpoint.StatsAsStruct})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestReplacedTable: another program deletes the table and makes a new one in its place.
-func TestReplacedTable(t *testing.T) {
-	dir := t.TempDir()
-	store, err := logstore.CreateLocal(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	create(t, store, "old")
-	table := open(t, store, Options{NoChecksums: true, NoMaintenance: true})
-	mustAppend(t, table, 0)
-	if _, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"}); err != nil || len(files) != 1 {
-		t.Fatal(files, err)
-	}
-	removeLog(t, dir)
-	create(t, store, "new")
-	fresh := open(t, store, Options{NoChecksums: true, NoMaintenance: true})
-	for i := range 3 {
-		mustAppend(t, fresh, 10*i)
-	}
-	if err := table.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "true"})
-	if err != nil || len(files) != 3 || txn.Metadata.ID != "new" || table.Head().Metadata.ID != "new" {
-		t.Errorf("%d files of table %s, head of table %s, %v",
-			len(files), txn.Metadata.ID, table.Head().Metadata.ID, err)
-	}
-}
-
-// TestChecksumFiles: a table that was opened again needs no checkpoint, and the files are right.
-func TestChecksumFiles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := newStore(t)
-		table, err := Open(t.Context(), store, Options{OnError: func(err error) { t.Error(err) }})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range 20 {
-			mustAppend(t, table, i)
-		}
-		table.Close()
-		s, err := deltalog.Open(store, deltalog.Options{}).Snapshot(t.Context(), deltalog.SnapshotOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
-		if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 20 {
-			t.Errorf("%+v, %v", sum, err)
-		}
-		if err := s.Validate(t.Context()); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// TestFilesAreCountedOnce: a table without any checksum file gets one, although the head of a checkpoint lacks the
-// table's size.
-func TestFilesAreCountedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := newStore(t)
-		writer := open(t, store, Options{NoChecksums: true})
-		for i := range 10 {
-			mustAppend(t, writer, i)
-		}
-		writeCheckpoint(t, writer)
-		distant := storetest.Distant(store)
-		table := open(t, distant, Options{OnError: func(err error) { t.Error(err) }})
-		if table.Head().Size != nil {
-			t.Fatal("the size is known")
-		}
-		for i := range 20 { // the first commits are written while the files are counted
-			mustAppend(t, table, i)
-		}
-		synctest.Wait()
-		time.Sleep(time.Second)
-		if size := table.Head().Size; size == nil || size.Files != 30 || size.Bytes != 300 {
-			t.Errorf("%+v", size)
-		}
-		s, err := table.Snapshot(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Close()
-		if sum, err := s.Checksum(t.Context()); err != nil || sum == nil || *sum.NumFiles != 30 {
-			t.Errorf("%+v, %v", sum, err)
-		}
-	})
-}
-
 // TestWrongHeadEndsChecksumFiles: the comparison with the whole state finds a wrong head, and no more files are
 // written.
 func TestWrongHeadEndsChecksumFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reported []error
-		table := open(t, newStore(t), Options{OnError: func(err error) { reported = append(reported, err) }})
+		table := open(t, logonly.NewStore(t), Options{OnError: func(err error) { reported = append(reported, err) }})
 		wrong := *table.Head()
 		wrong.Size = &deltalog.Size{Files: 7, Bytes: 7}
 		table.state.SetSize(&wrong)
 		table.sums.written = checkEvery
 		for i := range 3 {
-			mustAppend(t, table, i)
+			logonly.MustAppend(t, table, i)
 			table.jobs.checksums.Wait()
 		}
 		var sum *deltalog.ChecksumError
@@ -462,37 +143,191 @@ func TestWrongHeadEndsChecksumFiles(t *testing.T) {
 	})
 }
 
-func TestErrorsSayWhatToDo(t *testing.T) {
-	if _, err := Open(t.Context(), nil, Options{}); err == nil || !strings.Contains(err.Error(), "logstore.OpenLocal") {
-		t.Errorf("%v", err)
-	}
-	if _, err := Open(t.Context(), &storetest.Mem{}, Options{}); !errors.Is(err, deltalog.ErrNoTable) {
-		t.Errorf("%v", err)
-	}
-	table := open(t, newStore(t), Options{})
-	if _, _, err := table.BeginWhere(t.Context()); err == nil || !strings.Contains(err.Error(), `"true"`) {
-		t.Errorf("%v", err)
-	}
-	for _, sql := range []string{"id <", "nosuch = 1"} {
-		if _, _, err := table.BeginWhere(t.Context(), conflict.Read{SQL: sql}); err == nil {
-			t.Errorf("%s: %v", sql, err)
+// Commits that are written while the files are being read don't make all files be read again.
+func TestCommitsWhileFilesAreRead(t *testing.T) {
+	var table *Table
+	reads := 0
+	store, arm := logonly.WhileReading(logonly.NewStore(t).(*storetest.Mem), 1, func() {
+		reads++
+		for i := range 3 {
+			logonly.MustAppend(t, table, i)
+		}
+	})
+	table = open(t, store, Options{NoChecksums: true, NoMaintenance: true})
+	logonly.MustAppend(t, table, 0)
+	arm()
+	begin := func(want int) {
+		t.Helper()
+		// Unlike the table, its state doesn't poll, so the version is the one from before the commits.
+		if _, files, err := table.state.BeginWhere(t.Context(), conflict.Read{SQL: "true"}); err != nil ||
+			len(files) != want {
+			t.Errorf("%d files, %v; want %d", len(files), err, want)
 		}
 	}
-	table.Close()
-	if _, err := appendFile(t.Context(), table, file(1)); !errors.Is(err, conflict.ErrClosed) {
-		t.Errorf("%v", err)
+	begin(1)
+	arm()
+	logonly.MustAppend(t, table, 0)
+	begin(5)
+	if reads != 1 {
+		t.Errorf("the files were read %d times", reads)
 	}
 }
 
-func removeLog(t testing.TB, dir string) {
-	t.Helper()
-	if err := os.RemoveAll(filepath.Join(dir, "_delta_log")); err != nil {
+// The files of a table are counted for its checksum file while somebody replaces it.
+func TestACountOfReplacedFilesIsDropped(t *testing.T) {
+	mem := logonly.NewStore(t).(*storetest.Mem)
+	var table *Table
+	store, arm := logonly.WhileReading(mem, 1, func() {
+		if err := mem.Put(t.Context(), deltalog.CommitName(1),
+			action.Append(append(action.Append(nil, logonly.File(1)), '\n'), logonly.File(2))); err != nil {
+			t.Error(err)
+		}
+		if err := table.Refresh(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	table = open(t, store, Options{NoChecksums: true, NoMaintenance: true})
+	logonly.MustAppend(t, table, 0)
+	arm()
+	if err := table.count(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	if size := table.Head().Size; size != nil && size.Files != 2 {
+		t.Errorf("%d files, want 2", size.Files)
+	}
+}
+
+// Whatever their age, the files of a commit stay as long as it may still become a part of the table.
+func TestFilesOfOpenCommitsAreKept(t *testing.T) {
+	mem := logonly.NewStore(t).(*storetest.Mem)
+	table := open(t, mem, Options{NoChecksums: true})
+	add := logonly.File(0)
+	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
+	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	mem.SetModTime(add.Path, time.Now().Add(-100*24*time.Hour))
+	unused := func() int {
+		t.Helper()
+		u, err := table.UnusedFiles(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(u.Files)
+	}
+	if n := unused(); n != 1 {
+		t.Fatalf("%d files are unused before the commit", n)
+	}
+	txn, err := table.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	txn.Actions = append(txn.Actions, add)
+	table.state.Pending.Begin(txn)
+	if n := unused(); n != 0 {
+		t.Errorf("%d files are unused during the commit", n)
+	}
+	table.state.Pending.End(txn, fmt.Errorf("commit: %w", &conflict.OutcomeUnknownError{TxnID: "id"}))
+	if n := unused(); n != 0 {
+		t.Errorf("%d files are unused while the outcome is unknown", n)
+	}
+	table.state.Pending.Resolve("id")
+	if n := unused(); n != 1 {
+		t.Errorf("%d files are unused after the commit has failed", n)
+	}
+}
+
+// A file may be old when a program adds it to the table. A list of unused files that was made before still has it.
+func TestFilesOfCommitsThatBeganSinceAreKept(t *testing.T) {
+	mem := logonly.NewStore(t).(*storetest.Mem)
+	table := open(t, mem, Options{NoChecksums: true, NoMaintenance: true})
+	add := logonly.File(0)
+	add.Path = filename.New(table.Head().Metadata.ID, "", 0)
+	if err := mem.Put(t.Context(), add.Path, []byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	mem.SetModTime(add.Path, time.Now().Add(-100*24*time.Hour))
+	u, err := table.UnusedFiles(t.Context())
+	if err != nil || len(u.Files) != 1 {
+		t.Fatalf("%+v, %v", u, err)
+	}
+	txn, err := table.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	txn.Actions = append(txn.Actions, add)
+	table.state.Pending.Begin(txn)
+	if n, _, err := u.Delete(t.Context()); n != 0 || err != nil {
+		t.Errorf("%d files are deleted during the commit, %v", n, err)
+	}
+	table.state.Pending.End(txn, nil)
+}
+
+// openSlow opens a table of waitingRow on a store whose requests take some time.
+func openSlow(t *testing.T) *Table {
+	store := storetest.Faulty(&storetest.Mem{}, func(storetest.Call) storetest.Fault {
+		return func(_ context.Context, do func() error) error {
+			time.Sleep(20*time.Millisecond + time.Microsecond) // no response comes exactly at a deadline
+			return do()
+		}
+	})
+	o := Options{NoChecksums: true, NoMaintenance: true, Logger: slog.New(slog.DiscardHandler)}
+	table, err := CreateFor[waitingRow](t.Context(), store, Definition{}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(table.Close)
+	for id := range int64(2) {
+		if _, err := AppendRows(t.Context(), table, []waitingRow{{ID: id}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return table
+}
+
+type waitingRow struct{ ID int64 }
+
+func expectDeadlineOfWait(t *testing.T, err error, cause string) {
+	t.Helper()
+	text := fmt.Sprint(err)
+	named := strings.Count(text, "while waiting for ") == 1 && strings.Contains(text, "for "+cause)
+	if !named || !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("want a deadline in a wait for %s: %v", cause, err)
+	}
+}
+
+func TestWaitForCheckpointsIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := openSlow(t)
+		meter := &logOps.State(table.log).Backlog
+		defer meter.End(meter.Begin(0), true)
+		time.Sleep(10 * time.Second)
+		meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})
+		_, _ = meter.Wait(t.Context(), 1<<40)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := AppendRows(ctx, table, []waitingRow{{ID: 9}})
+		expectDeadlineOfWait(t, err, "maintenance")
+	})
+}
+
+func TestWaitForMemoryIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := openSlow(t)
+		for kind := range budget.Spare {
+			lease, err := table.live.Cache.Work().Reserve(t.Context(), kind, 1<<40)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer lease.Release()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, err := range table.Scan(ctx, Query{}) {
+			expectDeadlineOfWait(t, err, "memory")
+		}
+	})
 }
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) {
-	allcases.ShortByDefault()
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -1,8 +1,9 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
 	"errors"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -11,8 +12,10 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -36,17 +39,20 @@ func TestRoundTripsOfAProgramThatCreatesATable(t *testing.T) {
 		near := sparkMayOverwrite{&storetest.Mem{}}
 		for version := range int64(2) { // the second program finds the table
 			store := storetest.Distant(near)
-			var table *Table
+			var table *deltaskip.Table
 			atMost(t, store, 4, "Create", func() {
 				var err error
-				if table, err = Create(t.Context(), store, onlyID, Definition{}, Options{}); err != nil {
+				table, err = deltaskip.Create(t.Context(), store, onlyID, deltaskip.Definition{}, deltaskip.Options{})
+				if err != nil {
 					t.Fatal(err)
 				}
 			})
 			if head := table.Head(); head.Version != version || head.Size == nil || head.Size.Files != version {
 				t.Errorf("the head is %+v", head)
 			}
-			atMost(t, store, 2, "a file and its commit", func() { mustAppendAfter(t, table, storetest.Trip, 0) })
+			atMost(t, store, 2, "a file and its commit", func() {
+				logonly.MustAppendAfter(t, table, storetest.Trip, 0)
+			})
 			atMost(t, store, 2, "Close", table.Close) // one more than S3, because this store tells no ETags
 		}
 	})
@@ -68,7 +74,7 @@ func (s wrongPut) PutIfAbsent(ctx context.Context, name string, data []byte) err
 func TestCreateWritesNothingToAStoreThatFailsTheTest(t *testing.T) {
 	for _, existed := range []error{nil, logstore.ErrExists} {
 		store := wrongPut{&storetest.Mem{}, existed}
-		_, err := Create(t.Context(), store, onlyID, Definition{}, Options{})
+		_, err := deltaskip.Create(t.Context(), store, onlyID, deltaskip.Definition{}, deltaskip.Options{})
 		if !errors.Is(err, logstore.ErrNotExclusive) {
 			t.Errorf("a store that replaces a file, and answers %v: %v", existed, err)
 		}
@@ -86,12 +92,12 @@ func TestCreateSucceedsIfOnlyTheDeletionOfTheProbeFails(t *testing.T) {
 		}
 		return nil
 	})
-	table, err := Create(t.Context(), store, onlyID, Definition{}, Options{})
+	table, err := deltaskip.Create(t.Context(), store, onlyID, deltaskip.Definition{}, deltaskip.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer table.Close()
-	mustAppend(t, table, 0)
+	logonly.MustAppend(t, table, 0)
 }
 
 // Right after Open, the log isn't listed again. Later, or if the log has changed, it is.
@@ -103,14 +109,14 @@ func TestRoundTripsOfTheFirstFiles(t *testing.T) {
 	}{"at once": {trips: 1}, "later": {wait: 3 * time.Second, trips: 3}, "another table": {replaced: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			const commits = 50
-			near := newStore(t)
-			writer := open(t, near, Options{NoMaintenance: true})
+			near := logonly.NewStore(t)
+			writer := open(t, near, deltaskip.Options{NoMaintenance: true})
 			for i := range commits {
-				mustAppend(t, writer, 10*i)
+				logonly.MustAppend(t, writer, 10*i)
 			}
 			writer.Close()
 			store := storetest.Distant(near)
-			table := open(t, store, Options{})
+			table := open(t, store, deltaskip.Options{})
 			time.Sleep(tt.wait)
 			if tt.replaced {
 				for e := range near.List(t.Context(), deltalog.Dir, "") {
@@ -118,14 +124,15 @@ func TestRoundTripsOfTheFirstFiles(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				create(t, near, "y")
-				if txn, _, err := table.BeginWhere(t.Context(), Read{SQL: "true"}); err != nil || txn.ReadVersion != 0 {
+				logonly.Create(t, near, "y")
+				txn, _, err := table.BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
+				if err != nil || txn.ReadVersion != 0 {
 					t.Errorf("%s: %v", name, err)
 				}
 				return
 			}
 			atMost(t, store, tt.trips, name, func() {
-				_, files, err := table.BeginWhere(t.Context(), Read{SQL: "true"})
+				_, files, err := table.BeginWhere(t.Context(), deltaskip.Read{SQL: "true"})
 				if err != nil || len(files) != commits {
 					t.Errorf("%s: %d files, %v", name, len(files), err)
 				}
@@ -143,16 +150,16 @@ func TestOnErrorHearsOfOverwrittenCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	create(t, store, "x")
+	logonly.Create(t, store, "x")
 	var mu sync.Mutex
 	var reported []error
-	table := open(t, store, Options{OnError: func(err error) {
+	table := open(t, store, deltaskip.Options{OnError: func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		reported = append(reported, err)
 	}})
 	for i := range 3 {
-		mustAppend(t, table, i)
+		logonly.MustAppend(t, table, i)
 	}
 	text := `{"commitInfo":{"timestamp":1,"operation":"MERGE","engineInfo":"Apache-Spark/4.1.0 Delta-Lake/4.4.0",` +
 		`"txnId":"theirs"}}` + "\n"
@@ -173,4 +180,69 @@ func TestOnErrorHearsOfOverwrittenCommits(t *testing.T) {
 		!strings.Contains(lost.Error(), "theirs") {
 		t.Errorf("%v", lost)
 	}
+}
+
+// TestAppendsTakeOneWriteAndOneReadEach opens a table and appends to it a hundred times.
+func TestAppendsTakeOneRequestEach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		distant := storetest.Distant(logonly.NewStore(t))
+		var table *deltaskip.Table
+		opening, sent := distant.Trips(func() {
+			var err error
+			if table, err = deltaskip.Open(t.Context(), distant, deltaskip.Options{NoMaintenance: true}); err != nil {
+				t.Fatal(err)
+			}
+		})
+		if opening > 5 {
+			t.Errorf("opening took %d round trips: %v", opening, sent)
+		}
+		// A committer that writes without a pause leaves the log to others after 64 commits.
+		work := 300 * time.Millisecond
+		trips, sent := distant.Trips(func() {
+			for i := range 100 {
+				logonly.MustAppendAfter(t, table, work, i)
+			}
+		})
+		table.Close()
+		count := map[string]int{}
+		for _, r := range sent {
+			_, kind, _ := strings.Cut(r.Name, ".")
+			count[string(r.Op)+" "+kind]++
+		}
+		sums := count["PutIfAbsent crc"]
+		delete(count, "PutIfAbsent crc")
+		count["Get json"] += count["Open json"] // either confirms the table
+		delete(count, "Open json")
+		want := map[string]int{"PutIfAbsent json": 100, "Get json": 100}
+		if trips != 100+int(100*work/storetest.Trip) || !maps.Equal(count, want) {
+			t.Errorf("100 appends took %d round trips and %v", trips, count)
+		}
+		if sums == 0 || sums > 100 {
+			t.Errorf("%d checksum files for 100 appends", sums)
+		}
+	})
+}
+
+// TestBeginWhereTakesOneRoundTrip: files in memory answer again and again.
+func TestBeginWhereTakesNoRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		distant := storetest.Distant(logonly.NewStore(t))
+		table := open(t, distant, deltaskip.Options{NoChecksums: true, NoMaintenance: true})
+		for i := range 5 {
+			logonly.MustAppend(t, table, 10*i)
+		}
+		ask := func() {
+			if _, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: "id = 25"}); err != nil ||
+				len(files) != 1 || files[0].AllMatch {
+				t.Fatal(files, err)
+			}
+		}
+		ask()
+		for range 10 {
+			if trips, sent := distant.Trips(ask); trips != 1 {
+				t.Errorf("%d round trips: %v", trips, sent)
+			}
+			logonly.MustAppend(t, table, 1000)
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package deltaskip
+package deltaskip_test
 
 import (
 	"context"
@@ -16,16 +16,20 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/log/backlog"
-	"github.com/deltaskip/deltaskip/internal/memory/budget"
+	"github.com/deltaskip/deltaskip/internal/log/bridge"
+	"github.com/deltaskip/deltaskip/internal/log/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
+
+var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 
 type waitingRow struct{ ID, N int64 }
 
@@ -36,8 +40,8 @@ type waitingService struct {
 	rejects      atomic.Bool            // the store is too busy for commits
 	silentWrites atomic.Bool            // commits get no response
 	serial       *atomic.Int64
-	table        *Table
-	collector    *Collector
+	table        *deltaskip.Table
+	collector    *deltaskip.Collector
 	committer    *conflict.GroupCommitter
 	joiner       *conflict.Joiner[int, int]
 	logged       lockedText
@@ -79,13 +83,14 @@ func (s *waitingService) fault(c storetest.Call) storetest.Fault {
 func newWaitingService(t *testing.T, properties map[string]string) *waitingService {
 	s := &waitingService{mem: &storetest.Mem{}, serial: &atomic.Int64{}}
 	var err error
-	s.table, err = CreateFor[waitingRow](t.Context(), s.store(), Definition{Keys: []string{"ID"}}, s.options())
+	d := deltaskip.Definition{Keys: []string{"ID"}}
+	s.table, err = deltaskip.CreateFor[waitingRow](t.Context(), s.store(), d, s.options())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.table.Close)
 	for id := range int64(2) {
-		if _, err := AppendRows(t.Context(), s.table, []waitingRow{{ID: id}}); err != nil {
+		if _, err := deltaskip.AppendRows(t.Context(), s.table, []waitingRow{{ID: id}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -100,7 +105,7 @@ func newWaitingService(t *testing.T, properties map[string]string) *waitingServi
 func (s *waitingService) replica(t *testing.T) *waitingService {
 	other := &waitingService{mem: s.mem, serial: s.serial}
 	var err error
-	if other.table, err = Open(t.Context(), other.store(), other.options()); err != nil {
+	if other.table, err = deltaskip.Open(t.Context(), other.store(), other.options()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(other.table.Close)
@@ -108,10 +113,10 @@ func (s *waitingService) replica(t *testing.T) *waitingService {
 	return other
 }
 
-func (s *waitingService) store() Store { return storetest.Faulty(s.mem, s.fault) }
+func (s *waitingService) store() deltaskip.Store { return storetest.Faulty(s.mem, s.fault) }
 
-func (s *waitingService) options() Options {
-	o := Options{NoChecksums: true, NoMaintenance: true}
+func (s *waitingService) options() deltaskip.Options {
+	o := deltaskip.Options{NoChecksums: true, NoMaintenance: true}
 	o.Commit.Observer = conflict.Log(slog.New(slog.NewTextHandler(&s.logged, nil)))
 	return o
 }
@@ -128,18 +133,18 @@ func (s *waitingService) start(t *testing.T) {
 		s.rejects.Store(false)
 		s.silentWrites.Store(false)
 	})
-	s.collector = &Collector{Table: s.table, MaxDelay: time.Millisecond}
+	s.collector = &deltaskip.Collector{Table: s.table, MaxDelay: time.Millisecond}
 	s.joiner = &conflict.Joiner[int, int]{Committer: s.committer}
-	s.joiner.Build = func(ctx context.Context, _ []int) (*Transaction, error) { return s.begin(ctx) }
+	s.joiner.Build = func(ctx context.Context, _ []int) (*deltaskip.Transaction, error) { return s.begin(ctx) }
 }
 
 // begin returns a transaction of the committer that appends a file.
-func (s *waitingService) begin(ctx context.Context) (*Transaction, error) {
+func (s *waitingService) begin(ctx context.Context) (*deltaskip.Transaction, error) {
 	txn, err := s.committer.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	txn.Actions = []Action{&Add{
+	txn.Actions = []deltaskip.Action{&deltaskip.Add{
 		Path: fmt.Sprintf("%d.parquet", s.serial.Add(1)), Size: 1, DataChange: true,
 		PartitionValues: map[string]*string{},
 	}}
@@ -151,26 +156,28 @@ func failureOf[T any](_ T, err error) error { return err }
 // waitingCalls are the routes by which a call commits.
 var waitingCalls = map[string]func(context.Context, *waitingService) error{
 	"Append": func(ctx context.Context, s *waitingService) error {
-		return failureOf(AppendRows(ctx, s.table, []waitingRow{{ID: 9}}))
+		return failureOf(deltaskip.AppendRows(ctx, s.table, []waitingRow{{ID: 9}}))
 	},
 	"Upsert": func(ctx context.Context, s *waitingService) error {
-		return failureOf(UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: 1}}, "ID"))
+		return failureOf(deltaskip.UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: 1}}, "ID"))
 	},
 	"Delete": func(ctx context.Context, s *waitingService) error { return failureOf(s.table.Delete(ctx, "ID = 1")) },
 	"Update": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Update(ctx, "ID = 1", Set(struct{ N int64 }{2})))
+		return failureOf(s.table.Update(ctx, "ID = 1", deltaskip.Set(struct{ N int64 }{2})))
 	},
 	"Overwrite": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Overwrite(ctx, OverwriteOptions{}, func(func(arrow.RecordBatch, error) bool) {}))
+		noRows := func(func(arrow.RecordBatch, error) bool) {}
+		return failureOf(s.table.Overwrite(ctx, deltaskip.OverwriteOptions{}, noRows))
 	},
 	"Transact": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Transact(ctx, func(tx *Tx) error { return failureOf(tx.Delete(ctx, "ID = 1")) }))
+		deleteOne := func(tx *deltaskip.Tx) error { return failureOf(tx.Delete(ctx, "ID = 1")) }
+		return failureOf(s.table.Transact(ctx, deleteOne))
 	},
 	"Alter": func(ctx context.Context, s *waitingService) error {
 		return failureOf(s.table.SetProperties(ctx, map[string]string{"owner": "me"}))
 	},
 	"Compact": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Compact(ctx, CompactOptions{}))
+		return failureOf(s.table.Compact(ctx, deltaskip.CompactOptions{}))
 	},
 	"Pause": func(ctx context.Context, s *waitingService) error {
 		return s.table.Pause(ctx, func(context.Context) error { return nil })
@@ -229,7 +236,7 @@ func expectCause(t *testing.T, err, end error, want string) {
 
 // pauseByOther pauses the table from another process while work runs.
 func (s *waitingService) pauseByOther(t *testing.T, work func()) {
-	other, err := Open(t.Context(), s.mem, Options{NoChecksums: true, NoMaintenance: true})
+	other, err := deltaskip.Open(t.Context(), s.mem, deltaskip.Options{NoChecksums: true, NoMaintenance: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -322,21 +329,17 @@ func TestWaitsNameTheirCauses(t *testing.T) {
 }
 
 func TestWaitForCheckpointsIsNamed(t *testing.T) {
-	for _, route := range []string{"Append", "Committer", "Joiner"} {
+	for _, route := range []string{"Committer", "Joiner"} { // the tests of package deltaskip have that of a table
 		synctest.Test(t, func(t *testing.T) {
 			s := newWaitingService(t, nil)
-			for _, log := range []*deltalog.Log{s.table.log, s.committer.Log()} {
-				meter := &logOps.State(log).Backlog
-				defer meter.End(meter.Begin(0), true)
-				time.Sleep(10 * time.Second)
-				meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})
-				_, _ = meter.Wait(t.Context(), 1<<40)
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				defer cancel()
-				if ofCommitter := route == "Committer" || route == "Joiner"; ofCommitter == (log != s.table.log) {
-					expectCause(t, waitingCalls[route](ctx, s), context.DeadlineExceeded, "maintenance")
-				}
-			}
+			meter := &logOps.State(s.committer.Log()).Backlog
+			defer meter.End(meter.Begin(0), true)
+			time.Sleep(10 * time.Second)
+			meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})
+			_, _ = meter.Wait(t.Context(), 1<<40)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			expectCause(t, waitingCalls[route](ctx, s), context.DeadlineExceeded, "maintenance")
 		})
 	}
 }
@@ -347,10 +350,10 @@ func TestCanceledWaitIsLogged(t *testing.T) {
 			s := newWaitingService(t, nil)
 			s.pauseByOther(t, func() {
 				ctx, cancel := context.WithCancelCause(t.Context())
-				time.AfterFunc(time.Second, func() { cancel(ErrAlreadyCommitted) })
+				time.AfterFunc(time.Second, func() { cancel(deltaskip.ErrAlreadyCommitted) })
 				err := waitingCalls[route](ctx, s)
 				expectCause(t, err, context.Canceled, "the end of a pause")
-				if errors.Is(err, ErrAlreadyCommitted) {
+				if errors.Is(err, deltaskip.ErrAlreadyCommitted) {
 					t.Errorf("%s matches the error of another call: %v", route, err)
 				}
 			})
@@ -371,7 +374,7 @@ func TestUnknownOutcomeKeepsItsTypeAndNamesTheRequest(t *testing.T) {
 			defer cancel()
 			err := waitingCalls[route](ctx, s)
 			expectCause(t, err, context.DeadlineExceeded, "the store (writing "+next)
-			if _, ok := err.(*OutcomeUnknownError); !ok {
+			if _, ok := err.(*deltaskip.OutcomeUnknownError); !ok {
 				t.Errorf("%s: the error is a %T", route, err)
 			}
 		})
@@ -387,7 +390,7 @@ func TestReadsDoNotBlameAPause(t *testing.T) {
 			time.Sleep(time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, err := s.table.Transact(ctx, func(*Tx) error {
+			_, err := s.table.Transact(ctx, func(*deltaskip.Tx) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})
@@ -402,38 +405,21 @@ func TestReadsDoNotBlameAPause(t *testing.T) {
 			calls.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 				defer cancel()
-				expectCause(t, failureOf(s.table.Count(ctx, Where("N = 0"))), context.DeadlineExceeded, "the store (")
+				_, err := s.table.Count(ctx, deltaskip.Where("N = 0"))
+				expectCause(t, err, context.DeadlineExceeded, "the store (")
 			})
 		}
 		calls.Wait()
 	})
 }
 
-func TestWaitForMemoryIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newWaitingService(t, nil)
-		for kind := range budget.Spare {
-			lease, err := s.table.live.Cache.Work().Reserve(t.Context(), kind, 1<<40)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer lease.Release()
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		for _, err := range s.table.Scan(ctx, Query{}) {
-			expectCause(t, err, context.DeadlineExceeded, "memory")
-		}
-	})
-}
-
 func TestConflictWithinATableNamesItsRead(t *testing.T) {
 	reads := map[string]struct {
-		query Query
+		query deltaskip.Query
 		want  string
 	}{
-		"keys":      {Where("ID IN (0, 1)"), "id IN (1L)"},
-		"predicate": {Where("ID > 0"), "ID > 0"},
+		"keys":      {deltaskip.Where("ID IN (0, 1)"), "id IN (1L)"},
+		"predicate": {deltaskip.Where("ID > 0"), "ID > 0"},
 	}
 	for name, read := range reads {
 		for _, thinking := range []time.Duration{0, time.Second} { // in one bundle, or after the winner's commit
@@ -443,13 +429,14 @@ func TestConflictWithinATableNamesItsRead(t *testing.T) {
 				var losses atomic.Int64
 				for i := range 4 {
 					calls.Go(func() {
-						result, err := s.table.Transact(t.Context(), func(tx *Tx) error {
+						result, err := s.table.Transact(t.Context(), func(tx *deltaskip.Tx) error {
 							if _, err := tx.Count(t.Context(), read.query); err != nil {
 								return err
 							}
 							time.Sleep(time.Duration(i) * thinking)
 							rows := []waitingRow{{ID: 1, N: s.serial.Add(1)}}
-							return failureOf(UpsertRowsIn(t.Context(), tx, UpsertOptions{Keys: []string{"ID"}}, rows))
+							byID := deltaskip.UpsertOptions{Keys: []string{"ID"}}
+							return failureOf(deltaskip.UpsertRowsIn(t.Context(), tx, byID, rows))
 						})
 						if err != nil {
 							t.Error(err)
@@ -478,28 +465,30 @@ func TestConflictWithinATableNamesItsRead(t *testing.T) {
 // otherCalls are the routes that read, and those that commit less often. All make a request.
 var otherCalls = map[string]func(context.Context, *waitingService) error{
 	"Open": func(ctx context.Context, s *waitingService) error {
-		return failureOf(Open(ctx, s.table.Store(), Options{}))
+		return failureOf(deltaskip.Open(ctx, s.table.Store(), deltaskip.Options{}))
 	},
 	"OpenCommitter": func(ctx context.Context, s *waitingService) error {
 		return failureOf(conflict.OpenCommitter(ctx, s.table.Store(), conflict.GroupOptions{}))
 	},
 	"OpenIndex": func(ctx context.Context, s *waitingService) error {
-		return failureOf(conflict.OpenIndex(ctx, s.table.log, conflict.IndexOptions{}))
+		return failureOf(conflict.OpenIndex(ctx, s.committer.Log(), conflict.IndexOptions{}))
 	},
 	"Refresh": func(ctx context.Context, s *waitingService) error { return s.table.Refresh(ctx) },
-	"Scan":    func(ctx context.Context, s *waitingService) error { return lastError(s.table.Scan(ctx, Query{})) },
+	"Scan": func(ctx context.Context, s *waitingService) error {
+		return lastError(s.table.Scan(ctx, deltaskip.Query{}))
+	},
 	"Count": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Count(ctx, Where("N = 0")))
+		return failureOf(s.table.Count(ctx, deltaskip.Where("N = 0")))
 	},
 	"History": func(ctx context.Context, s *waitingService) error { return lastError(s.table.History(ctx)) },
 	"Changes": func(ctx context.Context, s *waitingService) error {
-		return lastError(s.table.Changes(ctx, ChangeQuery{From: 1}))
+		return lastError(s.table.Changes(ctx, deltaskip.ChangeQuery{From: 1}))
 	},
 	"ChangesSchema": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.ChangesSchema(ctx, ChangeQuery{From: 1}))
+		return failureOf(s.table.ChangesSchema(ctx, deltaskip.ChangeQuery{From: 1}))
 	},
 	"Restore": func(ctx context.Context, s *waitingService) error {
-		return failureOf(s.table.Restore(ctx, RestoreOptions{Version: new(int64(1))}))
+		return failureOf(s.table.Restore(ctx, deltaskip.RestoreOptions{Version: new(int64(1))}))
 	},
 	"AddColumnWith": func(ctx context.Context, s *waitingService) error {
 		column := arrow.Field{Name: "m", Type: arrow.PrimitiveTypes.Int64, Nullable: true}
@@ -520,7 +509,7 @@ func TestCallDoesNotMatchTheCauseOfItsContext(t *testing.T) {
 	maps.Copy(routes, waitingCalls)
 	delete(routes, "Collector") // it ignores cancellation
 	for route, call := range routes {
-		for _, cause := range []error{ErrAlreadyCommitted, ErrConflict, logstore.ErrNotFound} {
+		for _, cause := range []error{deltaskip.ErrAlreadyCommitted, deltaskip.ErrConflict, logstore.ErrNotFound} {
 			t.Run(route, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := newWaitingService(t, nil)
@@ -602,13 +591,14 @@ func TestWaitForReservedRowsIsNamed(t *testing.T) {
 		t.Run(route, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newWaitingService(t, nil)
-				slow := func(tx *Tx) error {
-					if _, err := tx.Count(t.Context(), Where("ID = 1")); err != nil {
+				slow := func(tx *deltaskip.Tx) error {
+					if _, err := tx.Count(t.Context(), deltaskip.Where("ID = 1")); err != nil {
 						return err
 					}
 					time.Sleep(10 * time.Second)
 					rows := []waitingRow{{ID: 1, N: -1}}
-					return failureOf(UpsertRowsIn(t.Context(), tx, UpsertOptions{Keys: []string{"ID"}}, rows))
+					byID := deltaskip.UpsertOptions{Keys: []string{"ID"}}
+					return failureOf(deltaskip.UpsertRowsIn(t.Context(), tx, byID, rows))
 				}
 				var calls sync.WaitGroup
 				defer calls.Wait()
@@ -620,7 +610,7 @@ func TestWaitForReservedRowsIsNamed(t *testing.T) {
 				for range 60 { // until the function has lost so often that it reserves its row
 					time.Sleep(time.Second)
 					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-					_, err := UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: s.serial.Add(1)}}, "ID")
+					_, err := deltaskip.UpsertRows(ctx, s.table, []waitingRow{{ID: 1, N: s.serial.Add(1)}}, "ID")
 					cancel()
 					if err != nil {
 						break
@@ -635,16 +625,16 @@ func TestWaitForReservedRowsIsNamed(t *testing.T) {
 func TestConflictOverARemovedFileNamesItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newWaitingService(t, nil)
-		txn, files, err := s.table.BeginWhere(t.Context(), Read{SQL: "ID = 1"})
+		txn, files, err := s.table.BeginWhere(t.Context(), deltaskip.Read{SQL: "ID = 1"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		txn.Actions = []Action{files[0].Remove()}
+		txn.Actions = []deltaskip.Action{files[0].Remove()}
 		if _, err := s.table.Delete(t.Context(), "ID > 0"); err != nil {
 			t.Fatal(err)
 		}
 		_, err = s.table.Commit(t.Context(), txn)
-		if !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "chosen by read 0 (ID = 1)") {
+		if !errors.Is(err, deltaskip.ErrConflict) || !strings.Contains(err.Error(), "chosen by read 0 (ID = 1)") {
 			t.Errorf("got %v", err)
 		}
 		if logged := s.logged.String(); !strings.Contains(logged, `predicate="ID = 1"`) {
