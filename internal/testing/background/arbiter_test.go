@@ -1,4 +1,4 @@
-package deltaskip_test
+package background
 
 import (
 	"errors"

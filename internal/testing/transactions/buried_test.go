@@ -1,4 +1,4 @@
-package deltaskip_test
+package transactions
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package deltaskip_test
+package transactions
 
 import (
 	"context"
@@ -224,14 +224,4 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	if _, err := logonly.Append(t.Context(), table, logonly.File(1)); !errors.Is(err, conflict.ErrClosed) {
 		t.Errorf("%v", err)
 	}
-}
-
-func open(t testing.TB, store logstore.Store, o deltaskip.Options) *deltaskip.Table {
-	t.Helper()
-	table, err := deltaskip.Open(t.Context(), store, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(table.Close)
-	return table
 }
