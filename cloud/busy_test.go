@@ -25,7 +25,7 @@ func mockedS3(t *testing.T, server s3.HTTPClient, bucket string) *Store {
 		HTTPClient: server, BaseEndpoint: aws.String("http://127.0.0.1:1"), Region: "us-east-2", UsePathStyle: true,
 		Credentials: aws.AnonymousCredentials{}, DisableS3ExpressSessionAuth: aws.Bool(true),
 	})
-	store, err := adopt(s3store.New(client, bucket, "t", s3store.Options{}))
+	store, err := s3store.New(client, bucket, "t", s3store.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

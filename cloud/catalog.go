@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/cloud/azurestore"
 	"github.com/deltaskip/deltaskip/cloud/gcsstore"
-	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/cloud/s3store"
 )
 
@@ -24,11 +23,7 @@ func OpenInCatalog(ctx context.Context, c *catalog.Client, table string, o catal
 		return nil, err
 	}
 	o.Storage = func(ctx context.Context, location string, credentials *catalog.Credentials) (catalog.Folder, error) {
-		folder, err := openLocation(ctx, location, parameters, credentials)
-		if ofVendor, ok := folder.(*objects.Store); ok {
-			return adopt(ofVendor, err)
-		}
-		return folder, err
+		return openLocation(ctx, location, parameters, credentials)
 	}
 	return c.Open(ctx, name, o)
 }

@@ -4,25 +4,20 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/cloud/s3store"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A LockTable is the DynamoDB table that decides about commits where Spark writes to S3 with Delta Lake's
-// S3DynamoDBLogStore. It has the fields of [s3store.LockTable]. Report gets this package's [*OutsiderError].
-type LockTable s3store.LockTable
+// S3DynamoDBLogStore. See [s3store.LockTable] for its fields.
+type LockTable = s3store.LockTable
 
 // An OutsiderError reports that a program without the lock table has created the commit of a version that the lock
-// table had given to this writer. Its field Name is that commit. It matches [logstore.ErrExists].
-type OutsiderError s3store.OutsiderError
-
-func (e *OutsiderError) Error() string { return (*s3store.OutsiderError)(e).Error() }
-
-func (e *OutsiderError) Unwrap() error { return logstore.ErrExists }
+// table had given to this writer. Its field Name is that commit. It matches logstore.ErrExists.
+type OutsiderError = s3store.OutsiderError
 
 // ErrLockTable matches errors about entries of a lock table that have to be deleted by hand.
 var ErrLockTable = s3store.ErrLockTable
 
 // WithLockTable is like [s3store.WithLockTable], for a table on S3 that [Open] has opened.
 func WithLockTable(ctx context.Context, store *Store, lock LockTable) (*Store, error) {
-	return adopt(s3store.WithLockTable(ctx, store.inner(), s3store.LockTable(lock)))
+	return s3store.WithLockTable(ctx, store, lock)
 }

@@ -47,13 +47,13 @@ func Open(ctx context.Context, table string) (*Store, error) {
 	}
 	switch u.Scheme {
 	case "s3":
-		return adopt(s3store.Open(ctx, table, s3store.Options{}))
+		return s3store.Open(ctx, table, s3store.Options{})
 	case "gs":
-		return adopt(gcsstore.Open(ctx, table, gcsstore.Options{}))
+		return gcsstore.Open(ctx, table, gcsstore.Options{})
 	case "azblob":
-		return adopt(azurestore.Open(ctx, table, azurestore.Options{}))
+		return azurestore.Open(ctx, table, azurestore.Options{})
 	case "hdfs", "webhdfs", "swebhdfs":
-		return adopt(hdfsstore.Open(ctx, table, hdfsstore.Options{}))
+		return hdfsstore.Open(ctx, table, hdfsstore.Options{})
 	}
 	return nil, fmt.Errorf("cloud: %w: %q: the scheme must be s3://, gs://, azblob://, hdfs://, file://, "+
 		"or another that Spark prints for these stores", ErrURL, table)
@@ -68,5 +68,5 @@ func openDirectory(table string) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return adopt(objects.Wrap(local, local.Close), nil)
+	return objects.Wrap(local, local.Close), nil
 }

@@ -61,18 +61,18 @@ func TestClientsAndCredentialsOfTheCaller(t *testing.T) {
 		})
 	}
 	run("S3 client", "MinIO", func(t *testing.T, s *server, folder string) (*Store, error) {
-		return adopt(s3store.New(s3Client(s.start(t)), bucketName, folder, s3store.Options{}))
+		return s3store.New(s3Client(s.start(t)), bucketName, folder, s3store.Options{})
 	})
 	run("S3 credentials", "MinIO", func(t *testing.T, s *server, folder string) (*Store, error) {
 		base := s.start(t)
-		return adopt(s3store.Open(t.Context(), s.table(base, folder),
-			s3store.Options{Credentials: s3Client(base).Options().Credentials}))
+		return s3store.Open(t.Context(), s.table(base, folder),
+			s3store.Options{Credentials: s3Client(base).Options().Credentials})
 	})
 	run("GCS client", "GCS by fake-gcs-server", func(t *testing.T, s *server, folder string) (*Store, error) {
 		s.start(t) // sets the address of the emulator
 		client := must(storage.NewClient(t.Context()))
 		t.Cleanup(func() { client.Close() })
-		return adopt(gcsstore.New(client.Bucket(bucketName), folder))
+		return gcsstore.New(client.Bucket(bucketName), folder)
 	})
 	run("GCS tokens", "GCS by fake-gcs-server", func(t *testing.T, s *server, folder string) (*Store, error) {
 		t.Setenv("STORAGE_EMULATOR_HOST", planned(t, s.start(t), func(r *http.Request) fault {
@@ -82,10 +82,10 @@ func TestClientsAndCredentialsOfTheCaller(t *testing.T) {
 			return none
 		}).Host)
 		tokens := oauth2.StaticTokenSource(&oauth2.Token{AccessToken: "own"})
-		return adopt(gcsstore.Open(t.Context(), "gs://"+bucketName+"/"+folder, gcsstore.Options{Tokens: tokens}))
+		return gcsstore.Open(t.Context(), "gs://"+bucketName+"/"+folder, gcsstore.Options{Tokens: tokens})
 	})
 	run("Azure client", "Azure by Azurite", func(t *testing.T, s *server, folder string) (*Store, error) {
-		return adopt(azurestore.New(azureClient(s.start(t)), folder))
+		return azurestore.New(azureClient(s.start(t)), folder)
 	})
 }
 

@@ -51,9 +51,7 @@ func (e *OutsiderError) Unwrap() error { return logstore.ErrExists }
 type Store struct {
 	Files   Files // not embedded, because a new method of it could create commits without the lock table
 	Entries *Entries
-	Report  func(error) // gets each error of Outsider
-	// Outsider returns the error for a commit that another program has created: by default, an [*OutsiderError].
-	Outsider func(name string) error
+	Report  func(error) // gets each [*OutsiderError]
 
 	asking chan struct{} // has room for the one goroutine that may use the fields below
 	asked  time.Time     // when the latest request for the newest entry began
@@ -73,8 +71,7 @@ const Patience = 5 * time.Second
 
 // New returns a store whose commits are decided by entries.
 func New(files Files, entries *Entries, report func(error)) *Store {
-	outsider := func(name string) error { return &OutsiderError{Name: name} }
-	return &Store{Files: files, Entries: entries, Report: report, Outsider: outsider, asking: make(chan struct{}, 1)}
+	return &Store{Files: files, Entries: entries, Report: report, asking: make(chan struct{}, 1)}
 }
 
 // PutIfAbsent implements [logstore.Store].
@@ -212,7 +209,7 @@ func (s *Store) publish(ctx context.Context, l Entry, data []byte) error {
 		}
 		if err != nil || !bytes.Equal(there, data) {
 			_ = s.Entries.Finish(ctx, l) // if it fails, the next writer does it
-			err := s.Outsider(name)
+			err := &OutsiderError{Name: name}
 			s.Report(err)
 			return err
 		}
