@@ -98,9 +98,7 @@ type AppendOptions struct {
 	// Actions are committed together with the rows, such as an [Txn] that makes the append happen once.
 	Actions []Action
 	Files   FileOptions
-	// OwnVersion has no effect.
-	//
-	// Deprecated: An append shares a version only with other appends, so leave it out.
+	// OwnVersion changes nothing, because an append never shares a version with a change of rows.
 	OwnVersion bool
 	// UserMetadata is a text for the table's history, as in [ChangeOptions].
 	UserMetadata string

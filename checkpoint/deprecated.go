@@ -76,16 +76,3 @@ func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, e
 //
 // Deprecated: Use deltalog.Snapshot.SeenHashes, or write the checkpoint with maintenance.Checkpoint.
 func HashKey(path, deletionVector []byte) uint64 { return filehash.Of(path, deletionVector) }
-
-// Delivered records which parts of a checkpoint a scan has passed to its caller. The zero value is empty.
-//
-// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
-type Delivered struct{ record delivered }
-
-// EachDelivered calls visit for the adds that a scan has delivered, with the arguments of a [Seen]. It may include adds
-// that the scan's Seen or Prune excluded. Calls never overlap.
-//
-// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
-func (c *Checkpoint) EachDelivered(ctx context.Context, d *Delivered, visit func(path, deletionVector []byte)) error {
-	return c.eachDelivered(ctx, &d.record, visit)
-}

@@ -42,11 +42,6 @@ type Scan struct {
 
 	Report *Report // optional: the costs of reading are added to it
 
-	// Delivered is optional. It records what was yielded or given to Left.
-	//
-	// Deprecated: Use deltalog.Snapshot.Batches, which continues from an older checkpoint if a scan fails.
-	Delivered *Delivered
-
 	c          *Checkpoint
 	call       *call
 	delivered  *delivered         // records what was yielded or given to Left; may be nil
@@ -156,9 +151,6 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 	}
 	if s.Layout == nil {
 		s.Layout = &colstats.Layout{}
-	}
-	if s.Delivered != nil {
-		s.delivered = &s.Delivered.record
 	}
 	s.c = c
 	s.lateMisses = make([]atomic.Uint32, len(s.Layout.Demands))

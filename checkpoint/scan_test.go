@@ -141,13 +141,6 @@ func written(
 			&action.Txn{AppID: "app", Version: 1}, &action.DomainMetadata{Domain: "d", Configuration: "{}"},
 		},
 	}
-	for i, name := range o.ClusterBy {
-		c, err := table.Lookup(name.Path...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o.ClusterBy[i] = c
-	}
 	store := &storetest.Mem{}
 	if _, err := checkpoint.Write(context.Background(), store, state, o); err != nil {
 		t.Fatal(err)
@@ -283,7 +276,7 @@ func TestPruningChangesNothing(t *testing.T) {
 			o.Parts = rnd.IntN(4)
 		}
 		if rnd.IntN(2) == 0 {
-			o.ClusterBy = []*schema.Column{{Path: []string{[]string{"id", "s", "d", "ts", "p"}[rnd.IntN(5)]}}}
+			rnd.Shuffle(len(adds), func(i, j int) { adds[i], adds[j] = adds[j], adds[i] })
 		}
 		checkpoint.SmallPages(seed%2 == 1)
 		defer checkpoint.SmallPages(false)

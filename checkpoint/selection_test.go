@@ -419,10 +419,11 @@ func TestOnlyDeliveredAddsAreReadAgain(t *testing.T) {
 	store := usedTable{rows: 3000, groupRows: 3000, kind: oneIn(500, onlyText)}.store(t, rand.New(rand.NewPCG(1, 2)))
 	p := compile(t, lateTable(t), "id < 40")
 	for _, c := range []*checkpoint.Checkpoint{opened(t, store), opened(t, newRemoteStore(store))} {
-		var delivered checkpoint.Delivered
-		want := survivors(t, c, p, checkpoint.Scan{Seen: everyThird, Prune: p.Prune(), Delivered: &delivered})
+		scan := checkpoint.Scan{Seen: everyThird, Prune: p.Prune()}
+		eachDelivered := replayOps.Track(c, &scan, storedadds.Request{})
+		want := survivors(t, c, p, scan)
 		var got []string
-		err := c.EachDelivered(t.Context(), &delivered, func(path, _ []byte) { got = append(got, string(path)) })
+		err := eachDelivered(t.Context(), func(path, _ []byte) { got = append(got, string(path)) })
 		slices.Sort(got)
 		slices.Sort(want)
 		if err != nil || len(want) == 0 || !slices.Equal(got, want) {

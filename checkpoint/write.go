@@ -82,13 +82,6 @@ type WriteOptions struct {
 
 	Stats StatsForm
 
-	// ClusterBy sorts the adds by the lower bounds of these columns, so that row groups cover narrow ranges and most of
-	// them can be pruned. Adds without a bound come last. Sorting holds all adds in memory. If ClusterBy is empty, adds
-	// keep their order.
-	//
-	// Deprecated: A sorted checkpoint can't reuse the previous one. Cluster the table's data files instead.
-	ClusterBy []*schema.Column
-
 	RowGroupRows int // actions per row group, at most 64 Ki; 0 means 16 Ki adds, or 128 Ki removes
 	// SidecarRows is the number of actions per sidecar. 0 means as many as a row group has, or up to eight times as
 	// many adds if the checkpoint writes many. A sidecar is a single row group, so a larger one takes more memory.

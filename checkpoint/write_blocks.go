@@ -114,16 +114,12 @@ func (w *writer) collect(ctx context.Context) iter.Seq2[*block, error] {
 				}
 			}
 		}
-		adds := w.adds(ctx)
-		if len(w.o.ClusterBy) > 0 {
-			adds = w.clustered(adds)
-		}
 		_ = (w.o.V2 || collect(w, otherRows, others, yield)) &&
 			w.reuse.loader.collect(ctx, w.reuse.groups, removeRows, yield) &&
 			w.collectTombstones(ctx, yield) &&
 			collect(w, removeRows, w.removes(ctx), yield) &&
 			w.reuse.loader.collect(ctx, w.reuse.groups, addRows, yield) &&
-			collect(w, addRows, adds, yield)
+			collect(w, addRows, w.adds(ctx), yield)
 	}
 }
 

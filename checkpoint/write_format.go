@@ -33,7 +33,7 @@ func newColumns(s *State, o WriteOptions) *columns {
 		c.json, asStruct = asked("delta.checkpoint.writeStatsAsJson"), asked("delta.checkpoint.writeStatsAsStruct")
 	}
 	if asStruct {
-		c.newTree = func() *statsTree { return newStatsTree(s, o.ClusterBy, o.Zone) }
+		c.newTree = func() *statsTree { return newStatsTree(s, o.Zone) }
 	}
 	fields := []arrow.Field{c.addField(c.newTree()), removeField}
 	if !o.V2 { // sidecars have only adds and removes

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A fileRow is an add or a remove in a checkpoint.
@@ -92,11 +91,9 @@ func (g *growingTable) mark(i int) {
 
 // Invariant 7.
 func TestTombstonesPrecedeTheAddsOfTheirPaths(t *testing.T) {
-	table, _ := testTable(t)
 	forms := map[string]checkpoint.WriteOptions{
 		"classic":   {RowGroupRows: 4},
 		"converted": {RowGroupRows: 4, Stats: checkpoint.StatsAsJSON},
-		"sorted":    {RowGroupRows: 4, ClusterBy: []*schema.Column{table.StatisticsColumns()[0]}},
 		"parts":     {RowGroupRows: 4, Parts: 3},
 		"v2":        {V2: true, SidecarRows: 4},
 	}

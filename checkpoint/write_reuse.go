@@ -74,7 +74,7 @@ func (w *writer) planReuse(ctx context.Context) error {
 // splitCopyable separates the files whose rows can be copied from those that have to be converted.
 func (w *writer) splitCopyable(files []*parquetFile) (own, converted []*parquetFile) {
 	for _, p := range files {
-		if w.o.Parts <= 1 && len(w.o.ClusterBy) == 0 && w.format.CanCopy(p.File) {
+		if w.o.Parts <= 1 && w.format.CanCopy(p.File) {
 			own = append(own, p)
 		} else {
 			converted = append(converted, p)

@@ -62,17 +62,12 @@ func (s *State) statisticsColumns() []*schema.Column {
 	return declared.StatisticsColumns(s.Table, clusterBy)
 }
 
-// newStatsTree makes a tree for the columns that need statistics according to the state, and for the columns in more.
-// zone is the time zone of partition values that name none, or nil if it is unknown.
-func newStatsTree(s *State, more []*schema.Column, zone *time.Location) *statsTree {
+// newStatsTree makes a tree for the columns that need statistics according to the state. zone is the time zone of
+// partition values that name none, or nil if it is unknown.
+func newStatsTree(s *State, zone *time.Location) *statsTree {
 	t := s.Table
 	tree := &statsTree{root: &statsNode{}, layout: &colstats.Layout{Table: t}}
 	columns := s.statisticsColumns()
-	for _, c := range more {
-		if !c.Partition && !slices.Contains(columns, c) {
-			columns = append(columns, c)
-		}
-	}
 	mins := &statsNode{name: "minValues"}
 	maxs := &statsNode{name: "maxValues"}
 	nulls := &statsNode{name: "nullCount"}

@@ -24,7 +24,7 @@ func TestStructHasTheKeyAndTheClusteringColumns(t *testing.T) {
 		Domain: "delta.clustering", Configuration: `{"clusteringColumns":[["clustered"],["dropped"],[]]}`,
 	}
 	var got []string
-	for _, c := range newStatsTree(&State{Table: table, Others: []action.Action{clustering}}, nil, nil).columns {
+	for _, c := range newStatsTree(&State{Table: table, Others: []action.Action{clustering}}, nil).columns {
 		got = append(got, c.nulls.name)
 	}
 	if want := []string{"first", "clustered", "key"}; !slices.Equal(got, want) {

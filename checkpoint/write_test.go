@@ -635,11 +635,9 @@ func TestNoFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	state.Adds, state.Removes = nil, nil
-	for _, o := range []checkpoint.WriteOptions{{}, {ClusterBy: state.Table.StatisticsColumns()[:1]}} {
-		last, err := checkpoint.Write(t.Context(), &storetest.Mem{}, state, o)
-		if err != nil || last.NumAdds != 0 {
-			t.Errorf("%+v: %+v, %v", o, last, err)
-		}
+	last, err := checkpoint.Write(t.Context(), &storetest.Mem{}, state, checkpoint.WriteOptions{})
+	if err != nil || last.NumAdds != 0 {
+		t.Errorf("%+v, %v", last, err)
 	}
 }
 

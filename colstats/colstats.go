@@ -55,10 +55,6 @@ type Facts struct {
 	AllNull                []uint64
 	// MayNaN means that NaN may occur outside the bounds of a float column. It is meaningless without bounds.
 	MayNaN []uint64
-	// Sketch is nil unless the caller sets it.
-	//
-	// Deprecated: Programs read the bounds, and ignore a sketch.
-	Sketch *Sketch
 	// ExactZero means that a zero bound of a float column is the value itself, including its sign (rows, partition
 	// values).
 	ExactZero bool

@@ -276,7 +276,7 @@ type CommitOptions struct {
 	// winners left alone. A group is an added file with its sources, as recorded by [RecordCompaction]. Metrics in
 	// commitInfo stay as the caller gave them.
 	PartialCompaction bool
-	// Deprecated: ConfirmFiles has no effect. Every committer confirms files: see [Committer.Commit].
+	// ConfirmFiles changes nothing, because every committer confirms files: see [Committer.Commit].
 	ConfirmFiles bool
 	// Moved is called with every commit that moves the committer's view of the log on, its own and those of other
 	// writers, so that a program can keep the table's files in memory. It is called in version order, once for each

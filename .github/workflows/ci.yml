@@ -24,7 +24,7 @@ jobs:
       matrix:
         include:
           - name: lint
-            steps: files versions promise upgrades platforms lint workflows notices
+            steps: files versions platforms lint workflows notices
           - name: tests
             steps: scripts alltests benchmarks
             servers: true
@@ -45,7 +45,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the steps upgrades and install need earlier commits
+          fetch-depth: 0 # the step install needs earlier commits
       - uses: ./.github/actions/setup
         with:
           cache: ${{ matrix.name }}

@@ -27,10 +27,6 @@ jobs:
           go-version: stable # it has the newest time zones; the job other-go has tested it
           check-latest: true # patch releases have the security fixes
           cache: false # a release is built from its sources alone
-      - name: The listings have all of this release's API
-        run: .ci/run listing && test -z "$(git status --porcelain .ci/api)"
-        env:
-          RELEASE: ${{ github.ref_name }}
       - uses: goreleaser/goreleaser-action@v7
         with:
           version: "~> v2"

@@ -108,9 +108,7 @@ func (r *Reader) Next() bool {
 // RecordBatch returns the current batch. It is valid until the next call of Next; call its Retain to keep it.
 func (r *Reader) RecordBatch() arrow.RecordBatch { return r.batch }
 
-// Record is the same as RecordBatch.
-//
-// Deprecated: Use RecordBatch. Arrow's interface requires this method.
+// Record is the same as RecordBatch. Arrow's interface requires this method.
 func (r *Reader) Record() arrow.RecordBatch { return r.batch }
 
 // Err returns the error that ended the scan, or nil.

@@ -26,7 +26,6 @@ var layers = [][]string{
 	{"colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict", "interop", "maintenance"},
 	{"internal/table", ".", "records", "datafile", "definition", "catalog", "params", "compaction"},
 	{"internal/app", "cmd", "bench", "examples"},
-	{"change", "scan", "feed", "history", "clustering", "internal/cli", "internal/sink", "internal/useragent"},
 	{"internal/testing"},
 }
 
