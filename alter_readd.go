@@ -28,7 +28,7 @@ func addAgain(txn *Transaction, adds []*Add) {
 		txn.Actions = append(txn.Actions, a)
 		txn.ReadFiles = append(txn.ReadFiles, conflict.ReadFile{Path: a.Path, DeletionVector: a.Key().DV})
 	}
-	transactionOps.ConfirmPaths(txn)
+	txn.ConfirmPaths()
 }
 
 // commitAgain adds the first of some files again, as many as fit into one commit, and returns them. It leaves txn as
@@ -141,16 +141,16 @@ func (r *readding) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	respelling, err := viewOps.Respelling(r.table.log, ctx, r.checkpoint)
+	respelling, err := r.table.log.Respelling(ctx, r.checkpoint)
 	if err != nil {
 		return err
 	}
-	sameTable := live.DefinitionOf(next).Same(live.DefinitionOf(&r.txn)) && !transactionOps.Basis(&r.txn).Outdated()
+	sameTable := live.DefinitionOf(next).Same(live.DefinitionOf(&r.txn)) && !r.txn.Basis().Outdated()
 	if !sameTable || respelling != ledger.NoCheckpoint {
 		return errBeginAgain
 	}
 	// A newer checkpoint ends the record of stray removes for later transactions, and may lack their files.
-	err = transactionOps.CheckReuse(r.origin, ctx, r.waiting)
+	err = r.origin.CheckReuse(ctx, r.waiting)
 	if errors.Is(err, conflict.ErrCleanedUp) {
 		return errBeginAgain
 	}

@@ -162,7 +162,7 @@ func (t *Table) commitTypes(ctx context.Context, txn *Transaction) (Committed, e
 	defer s.Close() // only read: nothing is lost when closing fails
 	r := t.newReadding(txn, s, func(step *Transaction) {
 		step.CommitInfo = operation.Info("COMPUTE STATS", map[string]string{"predicate": "[]"}, nil)
-		transactionOps.YieldFiles(step)
+		step.YieldFiles()
 	})
 	if err := r.addAll(ctx, rewrite.WithDoubleDigits(ctx, s, column)); err != nil {
 		return Committed{}, err

@@ -39,7 +39,7 @@ func Create(
 		return Open(ctx, store, o)
 	}
 	log := o.openLog(store)
-	ctx, explain := committerOps.Track(ctx, hedge.Requests(log.Guarded()))
+	ctx, explain := conflict.TrackCall(ctx, hedge.Requests(log.Guarded()))
 	defer explain(&err)
 	txn, err := definition.Transaction(s, d)
 	var head *deltalog.Head

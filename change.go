@@ -117,11 +117,9 @@ func (t *Table) Overwrite(
 	return change.Overwrite(ctx, change.On(t.live), o, batches)
 }
 
-// Change carries out work that your program describes, such as a [change.Deletion] with checks of its own. It handles
-// conflicts and errors like [Table.DeleteWith].
-//
-// Deprecated: Use [Table.Transact], in which a function reads, decides and writes.
-func (t *Table) Change(ctx context.Context, w change.Work, o ChangeOptions) (_ ChangeResult, err error) {
+// change carries out work that the command describes, such as a deletion that is limited to the rows that a user has
+// confirmed. It handles conflicts and errors like [Table.DeleteWith].
+func (t *Table) change(ctx context.Context, w change.Work, o ChangeOptions) (_ ChangeResult, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	return change.Run(ctx, change.On(t.live), w, o)

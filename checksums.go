@@ -113,7 +113,7 @@ func (t *Table) compare(ctx context.Context, head *deltalog.Head) error {
 		return err
 	}
 	defer snapshot.Close()
-	err = snapshotOps.ValidateHead(snapshot, ctx, head)
+	err = snapshot.ValidateHead(ctx, head)
 	if wrong := (*deltalog.ChecksumError)(nil); errors.As(err, &wrong) {
 		t.sums.disabled = true
 	}
@@ -131,7 +131,7 @@ func (t *Table) count(ctx context.Context) error {
 	defer snapshot.Close()
 	// A count from a wrong checkpoint would later confirm every copy of that checkpoint.
 	var size deltalog.Size
-	err = snapshotOps.Verified(snapshot, ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
+	err = snapshot.Verified(ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {
 		size, err = s.Size(ctx)
 		return err
 	})

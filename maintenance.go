@@ -62,7 +62,7 @@ func (u *upkeepState) init(log *deltalog.Log, o deltalog.Options, zone *time.Loc
 	}
 	o.Workers = u.workers
 	o.Checkpoint.Workers = min(o.Checkpoint.Workers, u.workers)
-	u.log = logOps.WithOptions(log, o)
+	u.log = log.WithOptions(o)
 	u.zone = zone
 	u.closing, u.beginClosing = context.WithCancel(context.Background())
 }
@@ -196,7 +196,7 @@ func (t *Table) compactionDue(version int64) bool {
 		return false
 	}
 	t.live.Vectors.Watch() // the first poll needs the costs so far
-	return t.firstPoll.Ended(version, logOps.State(t.log).Added.Load())
+	return t.firstPoll.Ended(version, t.log.SharedState().Added.Load())
 }
 
 // compactIfDue starts that job without a commit.

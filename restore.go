@@ -176,7 +176,7 @@ func (r *restoration) compare(ctx context.Context, txn *Transaction) ([]*Add, er
 	for _, a := range d.adds {
 		txn.Actions = append(txn.Actions, a)
 	}
-	transactionOps.ConfirmPaths(txn, removed...)
+	txn.ConfirmPaths(removed...)
 	txn.WrittenSince, err = r.removedSince(ctx, now, d.adds)
 	return d.adds, err
 }
@@ -206,7 +206,7 @@ func (r *restoration) removedSince(ctx context.Context, now *deltalog.Snapshot, 
 	kept, _ := property.FilesKept(now.Metadata.Configuration) // 0 if it is invalid
 	first := r.t.state.Now().UnixMilli()
 	expired := first - kept.Milliseconds()
-	for tombstone, err := range snapshotOps.BriefRemoves(now, ctx) {
+	for tombstone, err := range now.BriefRemoves(ctx) {
 		if err != nil {
 			return time.Time{}, err
 		}

@@ -61,7 +61,7 @@ func (r *restoration) differenceTo(ctx context.Context, now *deltalog.Snapshot, 
 	}
 	d := &difference{size: r.t.live.NewCommitSize(), removers: map[string]int64{}, respelled: fileCounts{}}
 	noteRemover := func(path, vector []byte) {
-		if version, found := removalOps.Remover(now, path, vector); found {
+		if version, found := now.Remover(path, vector); found {
 			d.removers[action.CanonicalPath(string(path))] = version
 		}
 	}
@@ -85,7 +85,7 @@ func (r *restoration) differenceTo(ctx context.Context, now *deltalog.Snapshot, 
 		}
 		d.remove(a, at)
 	}
-	d.then, d.now, err = differenceOps.Diff(ctx, r.then, now, restore, remove, noteRemover)
+	d.then, d.now, err = deltalog.Diff(ctx, r.then, now, restore, remove, noteRemover)
 	return d, err
 }
 

@@ -205,7 +205,7 @@ func inserting[T any](rows []T) conversion {
 // replacing returns the conversion for rows that replace others. Its batch lacks the fields that JSON values lack, so
 // that these fields don't pass for explicit NULLs.
 func replacing[T any](rows []T) conversion {
-	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return structOps.ReplacingBatch(rows, table) }
+	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return records.ReplacingBatch(rows, table) }
 }
 
 // withBatch converts structs to the columns of a table, and calls use with them. The names and types of the batch come

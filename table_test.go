@@ -109,7 +109,7 @@ func TestManyWriters(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := snapshotOps.ValidateHead(s, t.Context(), tables[0].Head()); err != nil {
+	if err := s.ValidateHead(t.Context(), tables[0].Head()); err != nil {
 		t.Error(err)
 	}
 	for _, table := range tables {
@@ -299,7 +299,7 @@ func expectDeadlineOfWait(t *testing.T, err error, cause string) {
 func TestWaitForCheckpointsIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := openSlow(t)
-		meter := &logOps.State(table.log).Backlog
+		meter := &table.log.SharedState().Backlog
 		defer meter.End(meter.Begin(0), true)
 		time.Sleep(10 * time.Second)
 		meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/deltaskip/deltaskip/internal/value/fileline"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
@@ -49,15 +48,18 @@ var ErrEmpty = errors.New("no action")
 // Every error except [ErrEmpty] is a [CorruptError].
 func Parse(text []byte) (Action, error) { return new(decoder).parse(text) }
 
-func init() { fileline.Parse = parseLikeScanner }
+// MaxPathBytes limits the length of a path in the log, so that the paths of a batch fit in an Arrow array. It is far
+// more than stores allow.
+const MaxPathBytes = 16 << 10
 
 // decoders holds decoders for reuse. Otherwise each remove of a commit would allocate one.
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
-// parseLikeScanner implements [fileline.Parse]. The scanner refuses only two things that Parse accepts: a long path,
-// and a null for a member that identifies a file, beside a duplicate that has a value.
-func parseLikeScanner(text []byte) any {
-	if len(text) > fileline.MaxPathBytes {
+// ParseLikeScanner returns the result of [Parse] if the scanner colstats.Line would accept the text, too. It returns
+// nil after an error, and if in doubt. The scanner refuses only two things that Parse accepts: a long path, and a null
+// for a member that identifies a file, beside a duplicate that has a value.
+func ParseLikeScanner(text []byte) Action {
+	if len(text) > MaxPathBytes {
 		return nil
 	}
 	d := decoders.Get().(*decoder)

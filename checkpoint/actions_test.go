@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -151,18 +150,6 @@ func TestReadActionsNeedsNoSidecars(t *testing.T) {
 		checkpoint.Options{}) {
 		if !errors.Is(err, logstore.ErrNotFound) {
 			t.Errorf("a missing checkpoint: %v", err)
-		}
-	}
-}
-
-func TestBriefAddsAreTheAdds(t *testing.T) {
-	c := mixed(t, 300, 64)
-	odd := func(path, _ []byte) bool { return len(path)%2 == 1 }
-	for _, seen := range []checkpoint.Seen{nil, odd} {
-		want := collect(t, c.Adds(t.Context(), seen))
-		got := collect(t, c.BriefAdds(t.Context(), seen))
-		if !slices.EqualFunc(got, want, bytes.Equal) || len(got) == 0 {
-			t.Errorf("got %s\nwant %s", got, want)
 		}
 	}
 }

@@ -41,8 +41,8 @@ func (c *Checkpoint) forgetTop(err error) {
 	}
 }
 
-// forget drops all open files, for a caller that can't use an action, and doesn't know its file.
-func (c *Checkpoint) forget() {
+// Forget drops all open files, for a caller that can't use an action, and doesn't know its file.
+func (c *Checkpoint) Forget() {
 	c.forgetTop(ErrCorrupt)
 	for _, p := range c.files {
 		p.forget()

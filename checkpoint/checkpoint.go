@@ -62,16 +62,16 @@ type Checkpoint struct {
 	marks leaf.Bookmarks
 }
 
-// keptBytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and
+// KeptBytes estimates how much memory the open checkpoint keeps: footers, page indexes, a top level in JSON, and
 // files that the store has read whole. It grows as reads load page indexes. It takes constant time.
-func (c *Checkpoint) keptBytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
+func (c *Checkpoint) KeptBytes() int64 { return c.bytes.Load() + c.plans.size() + c.marks.Bytes() }
 
-// traffic returns the size of the checkpoint's open files, and how many bytes of their pages have been downloaded.
-func (c *Checkpoint) traffic() (size, downloaded int64) { return c.size, c.downloaded.Load() }
+// Traffic returns the size of the checkpoint's open files, and how many bytes of their pages have been downloaded.
+func (c *Checkpoint) Traffic() (size, downloaded int64) { return c.size, c.downloaded.Load() }
 
-// uses reports whether one of the checkpoint's Parquet files had this entry when it was opened. With a disk
+// Uses reports whether one of the checkpoint's Parquet files had this entry when it was opened. With a disk
 // cache, the file's entry may be that of a listing, whose time is more exact.
-func (c *Checkpoint) uses(e logstore.Entry) bool {
+func (c *Checkpoint) Uses(e logstore.Entry) bool {
 	return slices.ContainsFunc(c.files, func(p *parquetFile) bool {
 		own := p.r.Entry()
 		return own == e || own.Name == e.Name && ledger.SameEntry(own, e)
@@ -344,8 +344,8 @@ func (c *Checkpoint) Rows() (n int64) {
 	return n
 }
 
-// mostAdds returns an upper limit of the number of adds, by the footers.
-func (c *Checkpoint) mostAdds() (n int64) {
+// MostAdds returns an upper limit of the number of adds, by the footers.
+func (c *Checkpoint) MostAdds() (n int64) {
 	if c.text != nil {
 		n = int64(len(c.text.actions))
 	}

@@ -18,4 +18,4 @@ func (c *Checkpoint) PieceRows(layout *colstats.Layout, workers int) (rows []int
 func (c *Checkpoint) SetWorkers(n int) { c.o.Workers = n }
 
 // AddsByFooters returns the number of adds for which an index makes room.
-func (c *Checkpoint) AddsByFooters() int64 { return c.mostAdds() }
+func (c *Checkpoint) AddsByFooters() int64 { return c.MostAdds() }

@@ -2,6 +2,9 @@ package checkpoint
 
 import (
 	"context"
+	"iter"
+	"maps"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 )
@@ -32,4 +35,11 @@ func (c *Checkpoint) SetAheadBytes(n int64) { c.o.AheadBytes = n }
 func ReadUnplanned(ctx context.Context, c *Checkpoint) error {
 	_, err := c.files[0].during(beginCall(ctx)).PageReader().ReadAt(make([]byte, 1), 0)
 	return err
+}
+
+// CheckedActions is the judge of CheckedLiveActions: it decodes the actions of all kinds.
+func (c *Checkpoint) CheckedActions(ctx context.Context) iter.Seq2[[]byte, error] {
+	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[[]byte, error] {
+		return c.checkedLines(ctx, slices.Sorted(maps.Keys(keyLeaves)))
+	})
 }

@@ -75,7 +75,7 @@ func checkRandomAdds(t *testing.T, rnd *rand.Rand, c *checkpoint.Checkpoint, see
 // checkFetchedActions compares the adds that a fetch decodes from their columns with the parsed lines.
 func checkFetchedActions(t *testing.T, selections []colstats.Selection, lines [][]byte) {
 	t.Helper()
-	adds, err := selectionOps.Decode(t.Context(), selections)
+	adds, err := colstats.DecodeAdds(t.Context(), selections)
 	isLine := func(add *action.Add, line []byte) bool {
 		want, err := action.Parse(line)
 		return err == nil && reflect.DeepEqual(add, want)
@@ -292,14 +292,14 @@ func TestReadAddsTakesOneRoundTripForItsPages(t *testing.T) {
 				}
 				return trips, requested
 			}
-			before := c.Bytes()
+			before := c.KeptBytes()
 			if trips, _ := read(0); trips != 1 {
 				t.Errorf("the first call takes %d round trips", trips)
 			}
 			if trips, requested := read(300); trips != 1 || requested > 1<<20 {
 				t.Errorf("a later call takes %d round trips and %d bytes", trips, requested)
 			}
-			if after := c.Bytes(); before < 1<<20 || after <= before || after > before+64<<10 {
+			if after := c.KeptBytes(); before < 1<<20 || after <= before || after > before+64<<10 {
 				t.Errorf("the checkpoint counts %d bytes with its tail, and %d with its plans", before, after)
 			}
 		})

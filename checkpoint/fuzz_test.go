@@ -104,7 +104,7 @@ func readDamaged(t *testing.T, name string, data []byte) {
 			}
 		}
 		for _, fields := range []storedadds.Fields{storedadds.Size, storedadds.Rows, storedadds.Whole - 1} {
-			_, _ = storedadds.Sum(replayOps.Columns(c, ctx, seen, fields)) // an error is fine, as long as it returns
+			_, _ = storedadds.Sum(c.Columns(ctx, seen, fields)) // an error is fine, as long as it returns
 		}
 		for _, lines := range []iter.Seq2[[]byte, error]{c.Actions(ctx), c.Adds(ctx, seen), c.Removes(ctx, seen)} {
 			for _, err := range lines {

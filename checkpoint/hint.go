@@ -97,18 +97,18 @@ func (l *LastCheckpoint) names(c listedCheckpoint) bool {
 	return c.name == Name{Version: l.Version, Parts: l.Parts}
 }
 
-// hintFault is like [storedHint.fault] for the current hint.
-func hintFault(ctx context.Context, store logstore.Store, p *action.Protocol) (string, error) {
+// HintFault is like [storedHint.fault] for the current hint.
+func HintFault(ctx context.Context, store logstore.Store, p *action.Protocol) (string, error) {
 	return readHint(ctx, store).fault(ctx, store, p)
 }
 
-// mendHint replaces a faulty hint by one for the newest checkpoint. p is the table's protocol.
-func mendHint(ctx context.Context, store logstore.Store, p *action.Protocol) error {
+// MendHint replaces a faulty hint by one for the newest checkpoint. p is the table's protocol.
+func MendHint(ctx context.Context, store logstore.Store, p *action.Protocol) error {
 	store = hedge.Store(store)
 	return readHint(ctx, store).mend(ctx, store, p, nil)
 }
 
-// mend is like mendHint. own describes a checkpoint that the caller has just written, or is nil.
+// mend is like MendHint. own describes a checkpoint that the caller has just written, or is nil.
 func (h storedHint) mend(ctx context.Context, store logstore.Store, p *action.Protocol, own *LastCheckpoint) error {
 	fault, err := h.fault(ctx, store, p)
 	if fault == "" {
@@ -214,7 +214,7 @@ func (c listedCheckpoint) describe(ctx context.Context, store logstore.Store) (*
 	}
 	defer opened.Close() // only read: nothing is lost when closing fails
 	last := &LastCheckpoint{Version: c.name.Version, Parts: c.name.Parts, Size: opened.Rows(), SizeInBytes: opened.size}
-	totals, err := opened.totals(ctx)
+	totals, err := opened.Totals(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -13,12 +13,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
-
-var hintOps = bridge.Of[bridge.Hints[logstore.Store, action.Protocol]]()
 
 const (
 	hintName = "_delta_log/_last_checkpoint"
@@ -148,9 +145,9 @@ func TestHintMustGiveTheExactNamesOfItsCheckpoint(t *testing.T) {
 		for _, field := range fields {
 			text := `{"version":3,"size":1` + strings.ReplaceAll(field, "TOP", top) + "}"
 			l.must(l.store.Put(t.Context(), hintName, []byte(text)))
-			fault, err := hintOps.Fault(t.Context(), l.store, withV2)
+			fault, err := checkpoint.HintFault(t.Context(), l.store, withV2)
 			l.must(err)
-			l.must(hintOps.Mend(t.Context(), l.store, withV2))
+			l.must(checkpoint.MendHint(t.Context(), l.store, withV2))
 			if slices.Contains(tt.right, field) {
 				if now, _ := l.get(hintName); fault != "" || string(now) != text {
 					t.Errorf("%s: %s has the fault %q, and becomes %s", tt.name, text, fault, now)
@@ -160,7 +157,7 @@ func TestHintMustGiveTheExactNamesOfItsCheckpoint(t *testing.T) {
 			if diff := cmp.Diff(l.want, *l.hint()); fault == "" || diff != "" {
 				t.Errorf("%s: %s has the fault %q; -want +mended:\n%s", tt.name, text, fault, diff)
 			}
-			if fault, err := hintOps.Fault(t.Context(), l.store, withV2); fault != "" || err != nil {
+			if fault, err := checkpoint.HintFault(t.Context(), l.store, withV2); fault != "" || err != nil {
 				t.Errorf("%s: the mended hint has the fault %q: %v", tt.name, fault, err)
 			}
 		}
@@ -181,7 +178,7 @@ func TestOnlyTablesWithV2OpenACheckpointToJudgeItsHint(t *testing.T) {
 	l := renamed(t, checkpoint.Name{Version: 3})
 	unreadable := failingParquet(l.store, logstore.ErrDenied)
 	for _, p := range []*action.Protocol{nil, {}, withV2} {
-		fault, err := hintOps.Fault(t.Context(), unreadable, p)
+		fault, err := checkpoint.HintFault(t.Context(), unreadable, p)
 		if fault != "" || errors.Is(err, logstore.ErrDenied) != (p == withV2) {
 			t.Errorf("protocol %v: the fault is %q: %v", p, fault, err)
 		}
@@ -191,7 +188,7 @@ func TestOnlyTablesWithV2OpenACheckpointToJudgeItsHint(t *testing.T) {
 func TestDamagedCheckpointIsNoFaultOfItsHint(t *testing.T) {
 	l := renamed(t, checkpoint.Name{Version: 3})
 	l.replaceTop(checkpoint.Name{Version: 3}, []byte("cut off"))
-	if fault, err := hintOps.Fault(t.Context(), l.store, withV2); fault != "" || err != nil {
+	if fault, err := checkpoint.HintFault(t.Context(), l.store, withV2); fault != "" || err != nil {
 		t.Errorf("the fault is %q: %v", fault, err)
 	}
 }
@@ -199,5 +196,5 @@ func TestDamagedCheckpointIsNoFaultOfItsHint(t *testing.T) {
 func TestCheckpointThatIsCleanedUpAfterTheListingIsNoError(t *testing.T) {
 	l := renamed(t, checkpoint.Name{Version: 3})
 	cleaned := failingParquet(l.store, logstore.ErrNotFound)
-	l.must(hintOps.Mend(t.Context(), cleaned, withV2))
+	l.must(checkpoint.MendHint(t.Context(), cleaned, withV2))
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// checkedLiveActions yields all actions except tombstones as lines of JSON, and fails if any page is damaged, also one
+// CheckedLiveActions yields all actions except tombstones as lines of JSON, and fails if any page is damaged, also one
 // of tombstones. [Checkpoint.Adds] decodes only what its lines need, but queries and other programs depend on other
 // columns, such as stats_parsed.
-func (c *Checkpoint) checkedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
+func (c *Checkpoint) CheckedLiveActions(ctx context.Context) iter.Seq2[[]byte, error] {
 	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(keyLeaves)), func(kind string) bool { return kind == "remove" })
 	// Our rows were made from actions, and checksums show that they are unchanged. Others may not be valid actions.
 	isValid := func(p *parquetFile) bool { return p.isOwn() && !encoder.OnlyLoadVerifies(p.File) }

@@ -8,16 +8,16 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// parsedRemoves yields the tombstones that Removes yields, as actions. It is several times as fast as parsing them.
-func (c *Checkpoint) parsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+// ParsedRemoves yields the tombstones that Removes yields, as actions. It is several times as fast as parsing them.
+func (c *Checkpoint) ParsedRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[*action.Remove, error] {
 		return c.removesIn(ctx, c.files, seen)
 	})
 }
 
-// briefRemoves yields the tombstones that Removes yields, for callers that need only their paths, their times, and the
+// BriefRemoves yields the tombstones that Removes yields, for callers that need only their paths, their times, and the
 // locations of their deletion vectors. The other fields may be unset.
-func (c *Checkpoint) briefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
+func (c *Checkpoint) BriefRemoves(ctx context.Context, seen Seen) iter.Seq2[*action.Remove, error] {
 	return withTombstones(ctx, c, func(c *Checkpoint) iter.Seq2[*action.Remove, error] {
 		return c.removesIn(ctx, c.filesWithoutDetails(), seen)
 	})
@@ -53,7 +53,7 @@ func (c *Checkpoint) removesIn(ctx context.Context, files []*parquetFile, seen S
 	}
 }
 
-// filesWithoutDetails returns the files of the checkpoint as if they lacked the fields that briefRemoves leaves out.
+// filesWithoutDetails returns the files of the checkpoint as if they lacked the fields that BriefRemoves leaves out.
 func (c *Checkpoint) filesWithoutDetails() []*parquetFile {
 	files := make([]*parquetFile, len(c.files))
 	for i, p := range c.files {
@@ -66,7 +66,7 @@ func (c *Checkpoint) filesWithoutDetails() []*parquetFile {
 	return files
 }
 
-// isDetail reports whether briefRemoves leaves out a field.
+// isDetail reports whether BriefRemoves leaves out a field.
 func isDetail(n *leaf.Node) bool {
 	switch n.Parent.String() {
 	case "":

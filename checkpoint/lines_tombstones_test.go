@@ -137,7 +137,7 @@ func withTombstones(t *testing.T, n int, o checkpoint.WriteOptions) (*growingTab
 func TestBriefRemovesGoOnAfterDamage(t *testing.T) {
 	g, _ := withTombstones(t, 30, checkpoint.WriteOptions{RowGroupRows: 10})
 	parquettest.DamageActions(t, g.store, topLevel(t, g.store), 0, "remove.deletionTimestamp")
-	checkBriefRemoves(t, briefRemoves(t, g.store), snapshot(t, g.plain).Removes(t.Context()))
+	checkBriefRemoves(t, snapshot(t, g.store).BriefRemoves(t.Context()), snapshot(t, g.plain).Removes(t.Context()))
 }
 
 func TestClassicCheckpointReadsTombstonesOnce(t *testing.T) {

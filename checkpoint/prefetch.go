@@ -28,9 +28,9 @@ type fileRange struct {
 	ahead.Range
 }
 
-// prefetch reads the pages of whole adds and of some layouts, so that the store's disk cache has them. It does nothing
+// Prefetch reads the pages of whole adds and of some layouts, so that the store's disk cache has them. It does nothing
 // if they exceed room bytes, and stops once goOn returns false. It only affects speed, so it also stops at any error.
-func (c *Checkpoint) prefetch(ctx context.Context, layouts []*colstats.Layout, room int64, goOn func() bool) {
+func (c *Checkpoint) Prefetch(ctx context.Context, layouts []*colstats.Layout, room int64, goOn func() bool) {
 	if room <= 0 {
 		return
 	}

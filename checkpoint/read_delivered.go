@@ -46,9 +46,9 @@ func (d *delivered) add(p *piece) {
 	}
 }
 
-// track makes a scan read some fields of its survivors, and record what it delivers. It returns
+// Track makes a scan read some fields of its survivors, and record what it delivers. It returns
 // [Checkpoint.eachDelivered] for that record.
-func (c *Checkpoint) track(s *Scan, r storedadds.Request) func(context.Context, func(path, vector []byte)) error {
+func (c *Checkpoint) Track(s *Scan, r storedadds.Request) func(context.Context, func(path, vector []byte)) error {
 	s.request = r
 	d := new(delivered)
 	s.delivered = d

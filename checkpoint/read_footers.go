@@ -14,7 +14,7 @@ func (g *groupPlan) mayHaveFooterBounds() bool {
 	return greatest == nil || bytes.Compare(greatest, []byte(`{"tightBounds"`)) >= 0
 }
 
-// mostAdds returns an upper limit of the number of adds, by the footer.
+// MostAdds returns an upper limit of the number of adds, by the footer.
 func (g rowGroup) mostAdds() int64 {
 	add := g.file.Root.Child("add")
 	if add == nil {

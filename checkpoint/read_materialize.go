@@ -206,7 +206,7 @@ func (p *piece) batches() (batches []*colstats.Batch) {
 	for _, s := range p.selections {
 		b := p.batchOf(s, pathPages)
 		if p.scan.decodesAdds() {
-			batchOps.SetColumns(b, cmp.Or(s.columns, new(storedadds.Columns)))
+			b.Columns = cmp.Or(s.columns, new(storedadds.Columns))
 		}
 		batches = append(batches, b)
 	}
@@ -229,7 +229,7 @@ func (p *piece) batchOf(s *selection, pathPages *ahead.Partial) *colstats.Batch 
 	if p.scan.Stats.Lines {
 		files.LateLines = &lateLines{rowGroup: p.group.id(), call: p.scan.call, at: s.at}
 	}
-	return batchOps.WithFiles(s.batch, &files)
+	return s.batch.WithFiles(&files)
 }
 
 // somePaths has the paths of some adds of a batch, and reads the others on demand.

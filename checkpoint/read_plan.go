@@ -346,7 +346,7 @@ func (g *groupPlan) withoutIndex() *groupPlan {
 	return &plain
 }
 
-// mostAdds returns how many adds the group holds, or its number of rows if that is unknown.
+// MostAdds returns how many adds the group holds, or its number of rows if that is unknown.
 func (g *groupPlan) mostAdds() int64 {
 	if g.adds < 0 {
 		return g.rows

@@ -314,6 +314,6 @@ func (t *textFile) setColumns(s *Scan, batch *colstats.Batch, adds []textAction)
 	if err != nil {
 		return t.fail(adds[invalid].line, corrupt("%v", err))
 	}
-	batchOps.SetColumns(batch, columns)
+	batch.Columns = columns
 	return nil
 }

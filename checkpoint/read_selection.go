@@ -36,14 +36,14 @@ func (s *selection) release() {
 // refine adds the facts of a batch about some adds, or about all if adds is nil. It releases that batch.
 func (s *selection) refine(facts *colstats.Batch, adds []int) {
 	defer facts.Release()
-	refined := batchOps.Refined(s.batch, facts, adds)
+	refined := s.batch.Refined(facts, adds)
 	s.batch.Release()
 	s.batch = refined
 }
 
 // take returns a selection of some adds. It doesn't have the results of the last step.
 func (s *selection) take(adds []int) *selection {
-	t := &selection{batch: batchOps.Take(s.batch, adds), at: s.at.only(adds), kept: takeBits(s.kept, adds)}
+	t := &selection{batch: s.batch.Take(adds), at: s.at.only(adds), kept: takeBits(s.kept, adds)}
 	if needsText := takeBits(s.needsText, adds); bitset.Any(needsText) {
 		t.needsText = needsText
 	}
@@ -79,7 +79,7 @@ func (s *selection) split(row int64) (before, after *selection) {
 // slice is like take, for consecutive adds whose places are known.
 func (s *selection) slice(from, to int, at places) *selection {
 	adds := firstNumbers(to)[from:]
-	t := &selection{batch: batchOps.Take(s.batch, adds), at: at, kept: bitset.Slice(s.kept, from, to)}
+	t := &selection{batch: s.batch.Take(adds), at: at, kept: bitset.Slice(s.kept, from, to)}
 	if needsText := bitset.Slice(s.needsText, from, to); bitset.Any(needsText) {
 		t.needsText = needsText
 	}

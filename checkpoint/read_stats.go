@@ -90,7 +90,7 @@ func (p *piece) replaceStructs(s *selection, parsed *colstats.Batch, adds, missi
 		replaced = append(replaced, add)
 	}
 	if len(replaced) > 0 {
-		s.refine(batchOps.Take(parsed, withText), replaced)
+		s.refine(parsed.Take(withText), replaced)
 	}
 	// An excluded add may still be yielded. Its text wasn't read, so nothing is known about it.
 	unread := slices.Clone(listBits(s.needsText))

@@ -599,7 +599,7 @@ func TestFailingStore(t *testing.T) {
 					}
 				}
 			}
-			totals, err := storedadds.Sum(replayOps.Columns(c, t.Context(), nil, storedadds.Size|storedadds.Rows))
+			totals, err := storedadds.Sum(c.Columns(t.Context(), nil, storedadds.Size|storedadds.Rows))
 			if err != nil {
 				return n, err
 			}

@@ -173,12 +173,12 @@ func survivingAdds(t *testing.T, c *checkpoint.Checkpoint, p *vectorized.Program
 	t.Helper()
 	s.Layout, s.Stats.Lines = p.Layout(), true
 	var adds []*action.Add
-	replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.Whole})
+	c.Track(&s, storedadds.Request{Fields: storedadds.Whole})
 	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		columns := batchOps.Columns(b)
+		columns := b.Columns
 		columns.KeepRows(p.Prune()(b))
 		for i, add := range columns.Adds {
 			if add != nil {
@@ -357,7 +357,7 @@ func TestAPathOutsideTheTableIsNeverReturned(t *testing.T) {
 	p := compile(t, lateTable(t), fmt.Sprint("id = ", strange*7919%rows))
 	for _, s := range []checkpoint.Scan{{Paths: true}, {Seen: everyThird}, {Stats: colstats.Options{Lines: true}}} {
 		s.Layout, s.Prune = p.Layout(), p.Prune()
-		replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.Whole})
+		c.Track(&s, storedadds.Request{Fields: storedadds.Whole})
 		if err := iterationError(c.Batches(t.Context(), s)); !errors.Is(err, action.ErrOutside) {
 			t.Errorf("%+v: %v", s, err)
 		}
@@ -420,7 +420,7 @@ func TestOnlyDeliveredAddsAreReadAgain(t *testing.T) {
 	p := compile(t, lateTable(t), "id < 40")
 	for _, c := range []*checkpoint.Checkpoint{opened(t, store), opened(t, newRemoteStore(store))} {
 		scan := checkpoint.Scan{Seen: everyThird, Prune: p.Prune()}
-		eachDelivered := replayOps.Track(c, &scan, storedadds.Request{})
+		eachDelivered := c.Track(&scan, storedadds.Request{})
 		want := survivors(t, c, p, scan)
 		var got []string
 		err := eachDelivered(t.Context(), func(path, _ []byte) { got = append(got, string(path)) })

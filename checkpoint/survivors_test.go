@@ -92,12 +92,12 @@ func listedFiles(
 ) (files []action.Add) {
 	t.Helper()
 	s := checkpoint.Scan{Layout: p.Layout(), Prune: p.Prune(), Seen: seen, Stats: colstats.Options{Lines: true}}
-	replayOps.Track(c, &s, storedadds.Request{Fields: storedadds.ReaderFields})
+	c.Track(&s, storedadds.Request{Fields: storedadds.ReaderFields})
 	for b, err := range c.Batches(t.Context(), s) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files = appendFiles(files, batchOps.Columns(b))
+		files = appendFiles(files, b.Columns)
 	}
 	return files
 }
@@ -169,7 +169,7 @@ func checkTotals(t *testing.T, c *checkpoint.Checkpoint, seen checkpoint.Seen) {
 	for _, fields := range []storedadds.Fields{storedadds.Size, storedadds.Records, storedadds.Rows | storedadds.Size} {
 		var want storedadds.Totals
 		want.Add(storedadds.FromAdds(adds, fields))
-		if got, err := storedadds.Sum(replayOps.Columns(c, t.Context(), seen, fields)); err != nil || got != want {
+		if got, err := storedadds.Sum(c.Columns(t.Context(), seen, fields)); err != nil || got != want {
 			t.Errorf("fields %b: got %+v, want %+v: %v", fields, got, want, err)
 		}
 	}
@@ -218,7 +218,7 @@ func TestColumnsTakeRecordsFromTheStructOrElseFromTheText(t *testing.T) {
 		store := byArrow(t, storeOfKinds(t, add, kinds), 2)
 		for _, c := range []*checkpoint.Checkpoint{opened(t, store), opened(t, newRemoteStore(store))} {
 			var got []int64
-			for columns, err := range replayOps.Columns(c, t.Context(), nil, storedadds.Size|storedadds.Rows) {
+			for columns, err := range c.Columns(t.Context(), nil, storedadds.Size|storedadds.Rows) {
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -235,15 +235,15 @@ func TestColumnsTakeRecordsFromTheStructOrElseFromTheText(t *testing.T) {
 func TestTotalsAreTheSameAfterAnyPass(t *testing.T) {
 	for _, size := range []arrow.DataType{arrow.PrimitiveTypes.Int64, arrow.PrimitiveTypes.Int32} {
 		store := byArrow(t, variedTable(t, rand.New(rand.NewPCG(1, 2)), 300, size), 100)
-		want, err := replayOps.Totals(opened(t, store), t.Context())
+		want, err := opened(t, store).Totals(t.Context())
 		if err != nil || want.Files == 0 {
 			t.Fatal(want, err)
 		}
 		c := opened(t, store)
-		if _, err := storedadds.Sum(replayOps.Columns(c, t.Context(), everyThird, storedadds.Size)); err != nil {
+		if _, err := storedadds.Sum(c.Columns(t.Context(), everyThird, storedadds.Size)); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := replayOps.Totals(c, t.Context()); err != nil || got != want {
+		if got, err := c.Totals(t.Context()); err != nil || got != want {
 			t.Errorf("sizes of type %v: got %+v, want %+v: %v", size, got, want, err)
 		}
 	}
@@ -283,7 +283,7 @@ func TestLiveAddsAreNotListed(t *testing.T) {
 		for range 20 { // a pass that finds all its buffers in the pools decides
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			totals, err := storedadds.Sum(replayOps.Columns(c, t.Context(), seen, storedadds.Size))
+			totals, err := storedadds.Sum(c.Columns(t.Context(), seen, storedadds.Size))
 			runtime.ReadMemStats(&after)
 			if err != nil || totals.Bytes != rows {
 				t.Fatal(totals, err)

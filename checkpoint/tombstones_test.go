@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 )
 
 // Checkpoints store these. If one changes, tombstonesTag needs another name.
@@ -19,8 +20,8 @@ func TestHashKeyIsStable(t *testing.T) {
 		{"/a/b.parquet", "", 0x26150b0329da6738},
 		{"file:///a/b.parquet", "", 0x26150b0329da6738},
 	} {
-		if got := HashKey([]byte(tt.path), []byte(tt.vector)); got != tt.want {
-			t.Errorf("HashKey(%q, %q) = %#x, want %#x", tt.path, tt.vector, got, tt.want)
+		if got := filehash.Of([]byte(tt.path), []byte(tt.vector)); got != tt.want {
+			t.Errorf("filehash.Of(%q, %q) = %#x, want %#x", tt.path, tt.vector, got, tt.want)
 		}
 	}
 }

@@ -13,12 +13,12 @@ import (
 // This file sums up the adds. Each complete pass that reads their sizes leaves its sums to the checkpoint, so that
 // verifying it afterwards costs no request.
 
-// totals returns the number of adds, and the total size of their files. It reads at most the column add.size.
-func (c *Checkpoint) totals(ctx context.Context) (storedadds.Totals, error) {
+// Totals returns the number of adds, and the total size of their files. It reads at most the column add.size.
+func (c *Checkpoint) Totals(ctx context.Context) (storedadds.Totals, error) {
 	if t, known := c.knownTotals(); known && !c.closed.Load() {
 		return t, nil
 	}
-	return storedadds.Sum(c.columns(ctx, nil, storedadds.Size))
+	return storedadds.Sum(c.Columns(ctx, nil, storedadds.Size))
 }
 
 // knownTotals returns the totals if earlier passes have counted all row groups.
@@ -57,8 +57,8 @@ func (c *Checkpoint) rowGroups() iter.Seq[rowGroup] {
 	}
 }
 
-// columns yields some fields of the adds that seen doesn't report. seen may be nil.
-func (c *Checkpoint) columns(ctx context.Context, seen Seen, fields storedadds.Fields) storedadds.Stream {
+// Columns yields some fields of the adds that seen doesn't report. seen may be nil.
+func (c *Checkpoint) Columns(ctx context.Context, seen Seen, fields storedadds.Fields) storedadds.Stream {
 	return func(yield func(*storedadds.Columns, error) bool) {
 		scan := Scan{Seen: seen, request: storedadds.Request{Fields: fields, ToEnd: true}}
 		for b, err := range c.Batches(ctx, scan) {
@@ -66,7 +66,7 @@ func (c *Checkpoint) columns(ctx context.Context, seen Seen, fields storedadds.F
 				yield(nil, err)
 				return
 			}
-			if !yield(batchOps.Columns(b), nil) {
+			if !yield(b.Columns, nil) {
 				return
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 )
 
-// mayHaveVectors reports whether an add of the checkpoint may have a deletion vector. It looks only at the footers.
-func (c *Checkpoint) mayHaveVectors() bool {
+// MayHaveVectors reports whether an add of the checkpoint may have a deletion vector. It looks only at the footers.
+func (c *Checkpoint) MayHaveVectors() bool {
 	isAdd := func(a textAction) bool { return a.kind == colstats.AddLine }
 	if c.text != nil && slices.ContainsFunc(c.text.actions, isAdd) {
 		return true
@@ -22,7 +22,7 @@ func (c *Checkpoint) mayHaveVectors() bool {
 	})
 }
 
-// mayHaveVectors reports whether an add or a remove of a row group may have a deletion vector.
+// MayHaveVectors reports whether an add or a remove of a row group may have a deletion vector.
 func (p *parquetFile) mayHaveVectors(group int, kind string) bool {
 	storageType := p.Root.Find(kind, "deletionVector", "storageType")
 	if !storageType.FlatLeaf() {

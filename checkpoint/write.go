@@ -118,12 +118,12 @@ type WriteOptions struct {
 // Files follow the table properties delta.parquet.compression.codec and delta.parquet.format.version. Without a valid
 // codec they use Snappy, like Spark's checkpoints.
 func Write(ctx context.Context, store logstore.Store, s *State, o WriteOptions) (*LastCheckpoint, error) {
-	return writeConfirmed(ctx, store, s, o, func() error { return nil })
+	return WriteConfirmed(ctx, store, s, o, func() error { return nil })
 }
 
-// writeConfirmed is like [Write], but calls confirm after it has read everything, and just before readers can see the
+// WriteConfirmed is like [Write], but calls confirm after it has read everything, and just before readers can see the
 // checkpoint. If confirm fails, they never do.
-func writeConfirmed(
+func WriteConfirmed(
 	ctx context.Context, store logstore.Store, s *State, o WriteOptions, confirm func() error,
 ) (*LastCheckpoint, error) {
 	store = hedge.Store(store)
@@ -161,7 +161,7 @@ type writer struct {
 	reuse   reuse
 	last    LastCheckpoint
 	files   []*fileWriter // files being written
-	confirm func() error  // see writeConfirmed
+	confirm func() error  // see WriteConfirmed
 
 	removeGroupRows int // like o.RowGroupRows, for removes
 }

@@ -172,7 +172,7 @@ func (w *writer) keyGroups(files []*parquetFile) iter.Seq2[*actionGroup, error] 
 }
 
 // keyColumns returns the columns that show whether the actions of a row group are obsolete. The sizes lie beside
-// the paths, and save [Checkpoint.totals] a request.
+// the paths, and save [Checkpoint.Totals] a request.
 func keyColumns(p *parquetFile, group int, kind string) *leaf.Node {
 	root := p.Root.Child(kind)
 	hasVectors := p.mayHaveVectors(group, kind)

@@ -93,7 +93,7 @@ func (g *growingTable) check(last *checkpoint.LastCheckpoint, tombstonesSince in
 	g.t.Helper()
 	s, plain := snapshot(g.t, g.store), snapshot(g.t, g.plain)
 	got, want := contentOf(g.t, s), contentOf(g.t, plain)
-	checkBriefRemoves(g.t, snapshotOps.BriefRemoves(s, g.t.Context()), s.Removes(g.t.Context()))
+	checkBriefRemoves(g.t, s.BriefRemoves(g.t.Context()), s.Removes(g.t.Context()))
 	want.Removes = slices.DeleteFunc(want.Removes, func(r *action.Remove) bool {
 		return *r.DeletionTimestamp < tombstonesSince
 	})
@@ -323,8 +323,8 @@ func TestPlanningCountsTheAdds(t *testing.T) {
 	state.Check = func() error {
 		noReads, cancel := context.WithCancel(t.Context())
 		cancel()
-		if files, bytes, err := state.Previous.CountAdds(noReads); files != 40 || bytes != want {
-			t.Errorf("%d files of %d bytes, want 40 of %d: %v", files, bytes, want, err)
+		if got, err := state.Previous.Totals(noReads); got.Files != 40 || got.Bytes != want {
+			t.Errorf("%d files of %d bytes, want 40 of %d: %v", got.Files, got.Bytes, want, err)
 		}
 		return stop
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -161,7 +162,7 @@ func TestWhichSidecarsOfTombstonesStay(t *testing.T) {
 			a.must(a.store.Delete(a.t.Context(), sidecarFolder+a.old[1]))
 		}},
 		{name: "a damaged hash", kept: []int{1, 2}, change: func(a *agedTable) {
-			hash := binary.LittleEndian.AppendUint64(nil, checkpoint.HashKey([]byte(a.removed[0].Path), nil))
+			hash := binary.LittleEndian.AppendUint64(nil, filehash.Of([]byte(a.removed[0].Path), nil))
 			a.edit(sidecarFolder+a.old[0], func(file []byte) []byte {
 				file[bytes.Index(file, hash)]++
 				return file
@@ -355,7 +356,7 @@ func TestV2CheckpointReadsOnlyHashesOfTombstones(t *testing.T) {
 		if read > size/8 {
 			t.Errorf("%d bytes were read of %d", read, size)
 		}
-		checkBriefRemoves(t, briefRemoves(t, remote), snapshot(t, g.plain).Removes(t.Context()))
+		checkBriefRemoves(t, snapshot(t, remote).BriefRemoves(t.Context()), snapshot(t, g.plain).Removes(t.Context()))
 		if n := len(g.sidecars(last)); n != 21 {
 			t.Errorf("there are %d sidecars, want 21", n)
 		}

@@ -87,8 +87,8 @@ func ReadAdds(ctx context.Context, selections []Selection) ([][]byte, error) {
 	return readSelected(ctx, selections, storedadds.Selection.ReadAll, clone)
 }
 
-// decodeAdds is like ReadAdds, but returns actions. Two selections of one add may get the same pointer.
-func decodeAdds(ctx context.Context, selections []Selection) ([]*action.Add, error) {
+// DecodeAdds is like ReadAdds, but returns actions. Two selections of one add may get the same pointer.
+func DecodeAdds(ctx context.Context, selections []Selection) ([]*action.Add, error) {
 	return readSelected(ctx, selections, storedadds.Selection.DecodeAll, storedadds.Parse)
 }
 

@@ -19,6 +19,9 @@ import (
 // A Batch holds the facts for a layout's demands in up to [MaxBatchLen] files, in log order. It is immutable and safe
 // for concurrent use. A new batch has one reference. The last Release frees its arrays.
 type Batch struct {
+	// Columns has the fields of the adds that one of deltaskip's own scans has asked for. Otherwise it is nil.
+	Columns *storedadds.Columns
+
 	layout *Layout
 	n      int
 	paths  arrow.Array // a type that isText accepts; nil if paths are read on demand, or not at all
@@ -28,8 +31,6 @@ type Batch struct {
 	mem    memory.Allocator
 	refs   atomic.Int64
 	owner  *Batch // the batch that owns the paths and lines, if that is another one
-
-	columns *storedadds.Columns // nil unless the scan was asked for some fields
 
 	once   sync.Once
 	record arrow.RecordBatch
@@ -195,10 +196,10 @@ func (b *Batch) derived(layout *Layout, column func(demand int) *Encoded) *Batch
 	return d
 }
 
-// refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
+// Refined returns the batch with the facts of another one, which has some of its demands and some of its files. rows
 // has the position of each of these files in b, in ascending order, and may be nil if they are all. The other files
 // keep their facts. other must come from [NewBatch]. The caller releases the result.
-func (b *Batch) refined(other *Batch, rows []int) *Batch {
+func (b *Batch) Refined(other *Batch, rows []int) *Batch {
 	return b.derived(b.layout, func(i int) *Encoded {
 		switch j := slices.Index(other.layout.Demands, b.layout.Demands[i]); {
 		case j < 0, other.n == 0 && !b.facts[i].Pending:

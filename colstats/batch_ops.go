@@ -2,8 +2,8 @@ package colstats
 
 // This file has what a reader needs to narrow a batch step by step, and to name the files that are left.
 
-// take returns the facts of some files, without paths and whole adds. The rows ascend. The result doesn't retain b.
-func (b *Batch) take(rows []int) *Batch {
+// Take returns the facts of some files, without paths and whole adds. The rows ascend. The result doesn't retain b.
+func (b *Batch) Take(rows []int) *Batch {
 	files := make([]uint16, len(rows))
 	for i, row := range rows {
 		files[i] = uint16(row)
@@ -16,9 +16,9 @@ func (b *Batch) take(rows []int) *Batch {
 	return t
 }
 
-// withFiles returns the same facts with the Path, LatePaths and LateLines of files, as NewBatch would take them. The
+// WithFiles returns the same facts with the Path, LatePaths and LateLines of files, as NewBatch would take them. The
 // result doesn't retain b.
-func (b *Batch) withFiles(files *Raw) *Batch {
+func (b *Batch) WithFiles(files *Raw) *Batch {
 	named := &Batch{
 		layout: b.layout, n: b.n, paths: files.Path, late: files.LatePaths, lines: files.LateLines,
 		facts: make([]*Encoded, len(b.facts)), mem: b.mem,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
-	"github.com/deltaskip/deltaskip/internal/value/fileline"
 )
 
 // ErrFull is returned by a Builder that holds MaxBatchLen files. Flush it first.
@@ -130,7 +130,7 @@ func (b *Builder) commit(path []byte, own bool) {
 
 // Append adds one file. The error is ErrFull, or reports a path longer than any store allows.
 func (b *Builder) Append(f *File) error {
-	if len(f.Path) > fileline.MaxPathBytes {
+	if len(f.Path) > action.MaxPathBytes {
 		return fmt.Errorf("colstats: a path of %d bytes is too long", len(f.Path))
 	}
 	if err := b.begin(); err != nil {

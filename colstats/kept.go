@@ -8,11 +8,11 @@ import (
 
 // This file is for callers that keep facts longer than their batches, and across changes of the table's metadata.
 
-// batchOfKept returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
+// BatchOfKept returns a batch of n files, without paths. facts has an element for each demand of the layout, and must
 // uphold the invariants of [Facts], but needs no heads. The batch takes over the caller's references to the arrays.
 // If they are entries, the caller sets Len and Codes of [Batch.Encoded] before any other use. keys has the
-// result of [keptKeys] for each of the facts. It may be nil, and so may its elements.
-func batchOfKept(layout *Layout, n int, facts []Facts, keys []*Keys) *Batch {
+// result of [KeptKeys] for each of the facts. It may be nil, and so may its elements.
+func BatchOfKept(layout *Layout, n int, facts []Facts, keys []*Keys) *Batch {
 	b := batchOfFacts(layout, n, facts, zeroed.Allocator(nil))
 	for i, k := range keys {
 		if k != nil {

@@ -49,7 +49,8 @@ func (e *Encoded) Keys() *Keys {
 	return &e.keys
 }
 
-func keptKeys(f *Facts, n int) *Keys {
+// KeptKeys returns the keys of n entries for [BatchOfKept], or nil if their type has none.
+func KeptKeys(f *Facts, n int) *Keys {
 	if !f.hasKeys() {
 		return nil
 	}

@@ -72,11 +72,11 @@ func TestKeptKeysNeedNoHeads(t *testing.T) {
 	heads := Heads(texts)
 	for _, f := range []Facts{{}, {LowerHeads: heads}, {UpperHeads: heads}} {
 		f.Lower, f.Upper = texts, texts
-		if k := keptKeys(&f, 1); !slices.Equal(k.Lower, heads) || !slices.Equal(k.Upper, heads) {
+		if k := KeptKeys(&f, 1); !slices.Equal(k.Lower, heads) || !slices.Equal(k.Upper, heads) {
 			t.Errorf("%+v has the keys %+v", f, k)
 		}
 	}
-	if k := keptKeys(&Facts{}, 1); k != nil {
+	if k := KeptKeys(&Facts{}, 1); k != nil {
 		t.Errorf("a column without bounds has the keys %+v", k)
 	}
 }

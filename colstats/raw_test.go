@@ -636,7 +636,7 @@ func TestFactsFromValues(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.column, func(t *testing.T) {
 			for _, values := range []arrow.Array{tt.values, sliced(t, mem, tt.values)} {
-				f, err := FactsFromValues(newLayout(t, tt.column).Demands[0].Column, values)
+				f, err := headlessFacts(newLayout(t, tt.column).Demands[0].Column, values)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -663,7 +663,7 @@ func TestFactsFromValues(t *testing.T) {
 			}
 			values := b.NewArray()
 			b.Release()
-			f, err := FactsFromValues(newLayout(t, "c "+typ).Demands[0].Column, values)
+			f, err := headlessFacts(newLayout(t, "c "+typ).Demands[0].Column, values)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -674,7 +674,7 @@ func TestFactsFromValues(t *testing.T) {
 		}
 	})
 	t.Run("another type", func(t *testing.T) {
-		if _, err := FactsFromValues(newLayout(t, "c integer").Demands[0].Column, int64s(t, mem, 1)); err == nil {
+		if _, err := headlessFacts(newLayout(t, "c integer").Demands[0].Column, int64s(t, mem, 1)); err == nil {
 			t.Error("no error")
 		}
 	})

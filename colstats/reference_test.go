@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deltaskip/deltaskip/internal/value/fileline"
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
@@ -432,7 +432,7 @@ func referenceLine(line []byte) (a referenceAction, ok bool) {
 			switch f.key {
 			case "path":
 				if a.path, hasPath = f.value.(string); !hasPath || strings.Contains(a.path, loneSurrogate) ||
-					len(a.path) > fileline.MaxPathBytes {
+					len(a.path) > maxPathBytes {
 					return a, false
 				}
 			case "dataChange":
@@ -491,3 +491,6 @@ func referenceVector(v any) (id string, ok bool) {
 	}
 	return storage + path + offset, storage != "" && path != ""
 }
+
+// maxPathBytes has a name that no variable hides.
+const maxPathBytes = action.MaxPathBytes

@@ -97,5 +97,5 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 	for i := range facts {
 		facts[i].retain()
 	}
-	return batchOfKept(layout, n, facts, nil), nil
+	return BatchOfKept(layout, n, facts, nil), nil
 }

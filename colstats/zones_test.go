@@ -69,7 +69,7 @@ func TestNewZonesMakesAZoneMap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Release()
-	z, err := NewZones([]*Batch{b}, mem)
+	z, err := NewZoneMap([]*Batch{b}, mem)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,12 +56,12 @@ func (s *Schedule) After(ctx context.Context, version int64) error {
 		s.auto = compaction.NewAuto(table)
 	}
 	err := host.Guard(func() error { return s.auto.After(ctx, version) })
-	return logOps.State(s.Committer.Log()).Label.Named(err)
+	return s.Committer.Log().SharedState().Label.Named(err)
 }
 
 func (s *Schedule) report(err error) {
 	if err != nil {
-		name := logOps.State(s.Committer.Log()).Label.Name()
+		name := s.Committer.Log().SharedState().Label.Name()
 		labels.Logger(s.Logger, name, s.Index.Head().Metadata).Warn("deltaskip: compacting the table", "error", err)
 	}
 }
@@ -87,7 +87,7 @@ func (e engine) BeginListing(
 		return nil, nil, err
 	}
 	txn.ByRows = true
-	listing, err := indexOps.Listing(e.index, txn, read)
+	listing, err := e.index.Listing(txn, read)
 	return txn, listing, err
 }
 

@@ -188,7 +188,7 @@ func (c *Checker) firstAdd(t *candidate, w *winner, byRows *rowCheck, reason Rea
 	f := t.conflict(w, ConcurrentAppend, reason)
 	f.Path, f.Partition = a.Path, t.partition(a.PartitionValues)
 	if len(t.txn.Reads) > 0 {
-		f.nameRead(0, t.txn.Reads[0])
+		f.NameRead(0, t.txn.Reads[0])
 	}
 	return f
 }

@@ -80,7 +80,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	o.guardStores(log)
 	c := &Checker{
 		snapshots: logSnapshots{log}, log: log, o: o, features: featureSet(o.Features),
-		listed: &listedCommits{}, sortings: &ownSortings{}, table: o.Table, name: &logOps.State(log).Label,
+		listed: &listedCommits{}, sortings: &ownSortings{}, table: o.Table, name: &log.SharedState().Label,
 	}
 	c.name.Note(o.Table, nil)
 	if o.Table == "" {
@@ -503,7 +503,7 @@ func (l *listedCommits) dropOutdated(log *deltalog.Log) {
 	defer l.mu.Unlock()
 	if len(l.commits) == 0 || l.basis.Outdated() {
 		l.set(nil)
-		l.basis = logOps.State(log).Ledger.Basis()
+		l.basis = log.SharedState().Ledger.Basis()
 	}
 }
 
@@ -512,7 +512,7 @@ func (l *listedCommits) dropOutdated(log *deltalog.Log) {
 // recreated or its log cleaned up, that commit differs.
 func (c *Checker) since(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
 	return c.list(ctx, version, func(ctx context.Context, version int64) ([]deltalog.CommitFile, error) {
-		return tailOps.TrustedSince(c.log, ctx, version)
+		return c.log.TrustedSince(ctx, version)
 	})
 }
 
@@ -528,7 +528,7 @@ func (c *Checker) list(
 ) (files []deltalog.CommitFile, err error) {
 	c.listed.dropOutdated(c.log)
 	if newest, ok := c.listed.newest(version); ok {
-		now, err := tailOps.TrustedSince(c.log, ctx, newest-1)
+		now, err := c.log.TrustedSince(ctx, newest-1)
 		c.listed.dropOutdated(c.log)
 		if files, ok := c.listed.extend(version, now); ok && err == nil {
 			return files, nil

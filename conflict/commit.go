@@ -103,7 +103,7 @@ func newCommitterWithin(
 	com.opened = host.Detach(ctx)
 	com.line = line
 	com.writer = line.Writer()
-	state := logOps.State(log)
+	state := log.SharedState()
 	com.backlog = &state.Backlog
 	com.hazards = &state.Hazards
 	com.ledger = state.Ledger
@@ -183,7 +183,7 @@ func (c *Committer) Close() {
 // endBackground ends the collector and the confirmations.
 func (c *Committer) endBackground() {
 	c.sharing.close()
-	logOps.State(c.log).Committer.CompareAndSwap(&c.confirmer.announce, nil)
+	c.log.SharedState().Committer.CompareAndSwap(&c.confirmer.announce, nil)
 	c.confirmer.close()
 }
 
@@ -292,6 +292,9 @@ type CommitOptions struct {
 
 	owner opening.Owner
 }
+
+// SetOwner ties a committer to the open table that makes it. Programs don't call it.
+func (o *CommitOptions) SetOwner(owner opening.Owner) { o.owner = owner }
 
 // A Clock provides the time to a committer. Budgets and the leases of other writers' claims run by it, so its time must
 // pass during Sleep. Several goroutines may use it at once.

@@ -75,9 +75,9 @@ func (t *Transaction) hasDoubtedBatch(app string) bool {
 	return !known && t.Txns[app] == filled
 }
 
-// headWithBatches is [GroupCommitter.Head] with the batches of an application, or of all if app is nil. The committer
+// HeadWithBatches is [GroupCommitter.Head] with the batches of an application, or of all if app is nil. The committer
 // must know a version.
-func (g *GroupCommitter) headWithBatches(ctx context.Context, app *string) (*deltalog.Head, error) {
+func (g *GroupCommitter) HeadWithBatches(ctx context.Context, app *string) (*deltalog.Head, error) {
 	head := g.Head()
 	g.c.batches.lastAt.Store(new(head.Version))
 	known := hasBatches(head)
@@ -144,7 +144,7 @@ func (c *Committer) confirmRefusal(ctx context.Context, txn *Transaction, winner
 	if err != nil {
 		return errtext.Errorf("conflict: confirming that the table has the batch of application %q: %w", f.App, err)
 	}
-	if txn.basis().Contradicted(min(version, txn.ReadVersion)) || winners.Contradicted(version) {
+	if txn.Basis().Contradicted(min(version, txn.ReadVersion)) || winners.Contradicted(version) {
 		return contradictedError(txn)
 	}
 	return refusal
@@ -174,7 +174,7 @@ func (c *Committer) compareRecent(ctx context.Context, version int64) error {
 		}
 	}
 	const allWatched = true
-	_, err := viewOps.Relist(c.log, ctx, version, version, allWatched)
+	_, err := c.log.Relist(ctx, version, version, allWatched)
 	return err
 }
 

@@ -48,7 +48,7 @@ func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
 		newest = &seen
 	}
 	txn := &Transaction{}
-	if err := txn.readHead(viewOps.ForSelection(c.log, newest)); err != nil {
+	if err := txn.readHead(c.log.ForSelection(newest)); err != nil {
 		return nil, err
 	}
 	txn.removes = removesUpTo(c.log, txn.ReadVersion)
@@ -317,11 +317,11 @@ func (c *Committer) commitsBetween(
 // advance is [tail.add], and then calls moved with the commit.
 func (c *Committer) advance(commit *deltalog.Commit, table string) {
 	c.hazards.See(fileindex.ForHazards(commit)) // also one that the tail has skipped, and ignores
-	removalOps.Report(c.log, commit)
+	c.log.ReportRemoves(commit)
 	if known := c.Head(); known == nil || known.Version < commit.Version {
 		c.noteWriter(InfoOf(commit).TxnID, commit.Info)
 	}
-	logOps.State(c.log).End.SeeMetadata(commit.Metadata)
+	c.log.SharedState().End.SeeMetadata(commit.Metadata)
 	c.tail.add(commit, table)
 	c.notifyMoved()
 }

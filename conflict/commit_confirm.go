@@ -231,7 +231,7 @@ func (k *confirmer) run(ctx context.Context, r *confirmation, compared []*deltal
 	for i, known := range compared {
 		comparing.Go(func() {
 			defer host.Recover(&errs[i])
-			errs[i] = viewOps.CheckWritable(k.c.log, ctx, known)
+			errs[i] = k.c.log.CheckWritable(ctx, known)
 		})
 	}
 	comparing.Wait()

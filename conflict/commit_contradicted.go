@@ -5,23 +5,11 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // This file keeps a committer from writing what depends on a view that the log contradicts: see package ledger.
-
-func init() {
-	bridge.Register(bridge.Transactions[Transaction, ledger.Basis]{
-		Basis:         (*Transaction).basis,
-		CheckReuse:    (*Transaction).checkReuse,
-		MayHaveStrays: (*Transaction).mayHaveStrays,
-		Expect:        func(t *Transaction, confirmation int64) { t.confirmation = confirmation },
-		ConfirmPaths:  (*Transaction).confirmPaths,
-		YieldFiles:    (*Transaction).yieldFiles,
-	})
-}
 
 // noteWriter tells the ledger of a new version, unless this committer has written it. info may be nil.
 func (c *Committer) noteWriter(txnID string, info *action.CommitInfo) {
@@ -47,7 +35,7 @@ func (g *commitGroup) refuseContradicted(ctx context.Context) (left bool) {
 	}
 	for _, m := range slices.Clone(g.members) {
 		t := m.candidate
-		if t.txn.basis().Contradicted(t.txn.ReadVersion) || m.basis.Contradicted(t.next-1) {
+		if t.txn.Basis().Contradicted(t.txn.ReadVersion) || m.basis.Contradicted(t.next-1) {
 			m.err = contradictedError(t.txn)
 			g.answer(m)
 		}
@@ -62,7 +50,7 @@ func (g *commitGroup) compareSpellings(ctx context.Context) error {
 	if len(doubted) == 0 {
 		return nil
 	}
-	foreign, err := viewOps.Respelling(g.c.log, ctx, oldestCheckpoint(doubted))
+	foreign, err := g.c.log.Respelling(ctx, oldestCheckpoint(doubted))
 	if err != nil {
 		return errtext.Errorf("conflict: not committed: looking for a new checkpoint: %w", err)
 	}
@@ -88,7 +76,7 @@ func (g *commitGroup) compareSpellings(ctx context.Context) error {
 		if slices.ContainsFunc(m.fragilePaths(), isRespelled) {
 			txn := m.candidate.txn
 			m.basis.Contradict(txn.ReadVersion)
-			txn.basis().Contradict(txn.ReadVersion) // its index may have another Log
+			txn.Basis().Contradict(txn.ReadVersion) // its index may have another Log
 		}
 	}
 	return nil
@@ -118,7 +106,7 @@ func (m *member) knownCheckpoint() ledger.Checkpoint {
 	txn := m.candidate.txn
 	known := m.basis.Checkpoint // paths that no selection has returned were looked up when the member was prepared
 	if txn.head != nil && txn.hasSelection() {
-		known = txn.basis().Checkpoint
+		known = txn.Basis().Checkpoint
 	}
 	return known.UpTo(txn.ReadVersion)
 }

@@ -17,5 +17,5 @@ var (
 )
 
 func (c *Committer) track(ctx context.Context) (_ context.Context, explain func(*error)) {
-	return track(ctx, hedge.Requests(c.log.Guarded()))
+	return TrackCall(ctx, hedge.Requests(c.log.Guarded()))
 }

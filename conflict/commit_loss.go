@@ -9,9 +9,9 @@ import (
 
 // A table finds some conflicts by comparing rows in memory. This file describes them like those of a check.
 
-// nameWinner completes a conflict with one of the versions from a given one to Winner.Version. The winner is the first
+// NameWinner completes a conflict with one of the versions from a given one to Winner.Version. The winner is the first
 // that has removed the conflict's file, or else the last. It makes no request, so it may learn nothing.
-func (g *GroupCommitter) nameWinner(c *Conflict, from int64) {
+func (g *GroupCommitter) NameWinner(c *Conflict, from int64) {
 	c.Table = g.c.o.Table
 	removesFile := func(r *action.Remove) bool { return r.Path == c.Path }
 	var winner *deltalog.Commit
@@ -26,8 +26,8 @@ func (g *GroupCommitter) nameWinner(c *Conflict, from int64) {
 	}
 }
 
-// namePendingWinner completes a conflict with a version that this committer has yet to write.
-func (g *GroupCommitter) namePendingWinner(c *Conflict, operation string) {
+// NamePendingWinner completes a conflict with a version that this committer has yet to write.
+func (g *GroupCommitter) NamePendingWinner(c *Conflict, operation string) {
 	c.Table = g.c.o.Table
 	c.Winner.Operation = operation
 	c.Winner.Engine = g.c.o.Engine

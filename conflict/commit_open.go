@@ -34,7 +34,7 @@ func OpenCommitter(ctx context.Context, store logstore.Store, o GroupOptions) (_
 	o.RowLevel = true
 	o.ShareVersions = true
 	log := deltalog.Open(store, deltalog.Options{})
-	ctx, explain := track(ctx, hedge.Requests(log.Guarded()))
+	ctx, explain := TrackCall(ctx, hedge.Requests(log.Guarded()))
 	defer explain(&err)
 	connect := func() (_ *GroupCommitter, err error) {
 		defer host.Recover(&err)

@@ -24,9 +24,9 @@ func overtakenError(app string) error {
 	return fmt.Errorf("conflict: not committed: %w (application %q). %s", ErrOvertaken, app, overtakenAdvice)
 }
 
-// unlessOvertaken returns the error of a call, but replaces a false [ErrAlreadyCommitted]. The call's last attempt may
+// UnlessOvertaken returns the error of a call, but replaces a false [ErrAlreadyCommitted]. The call's last attempt may
 // have read a version that already had the later batch. began is the newest version that was known when the call began.
-func (g *GroupCommitter) unlessOvertaken(
+func (g *GroupCommitter) UnlessOvertaken(
 	ctx context.Context, began *deltalog.Head, actions []action.Action, refusal error,
 ) error {
 	f, ok := errors.AsType[*Conflict](refusal)

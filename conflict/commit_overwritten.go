@@ -247,7 +247,7 @@ func (w *overwriteWatch) overwritten(ctx context.Context, own []*ownCommit) (map
 		byName[deltalog.CommitName(o.version)] = o
 	}
 	// The same listing shows whether the commits of others were overwritten. That doesn't matter after Close.
-	listed, err := viewOps.Relist(w.c.log, ctx, own[0].version, own[len(own)-1].version, w.closing.Err() == nil)
+	listed, err := w.c.log.Relist(ctx, own[0].version, own[len(own)-1].version, w.closing.Err() == nil)
 	if err != nil {
 		return nil, err
 	}

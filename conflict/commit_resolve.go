@@ -171,7 +171,7 @@ func printed(id, text string) bool {
 
 // extent lists the log, starting at version from.
 func extent(ctx context.Context, log *deltalog.Log, from int64) (*Search, error) {
-	files, err := tailOps.TrustedSince(log, ctx, from-1)
+	files, err := log.TrustedSince(ctx, from-1)
 	var gap *deltalog.GapError
 	switch {
 	case errors.As(err, &gap):

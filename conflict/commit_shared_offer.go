@@ -384,6 +384,6 @@ func (f *offeredTxn) transaction(table *deltalog.Head) (*Transaction, error) {
 	for _, file := range f.ReadFiles {
 		txn.ReadFiles = append(txn.ReadFiles, ReadFile(file))
 	}
-	txn.confirmPaths()
+	txn.ConfirmPaths()
 	return txn, nil
 }

@@ -7,7 +7,7 @@ import "github.com/deltaskip/deltaskip/internal/delta/commitsize"
 // again with half of them. So a transaction is refused only if it is too large by itself.
 
 // maxCommitBytes returns the limit of the committer's log.
-func (c *Committer) maxCommitBytes() int64 { return logOps.Options(c.log).MaxCommitBytes }
+func (c *Committer) maxCommitBytes() int64 { return c.log.Options().MaxCommitBytes }
 
 // encodeWithinLimit returns the content of a commit file, or the refusal of one that is too large.
 func (c *Committer) encodeWithinLimit(t *candidate) ([]byte, error) {

@@ -226,7 +226,7 @@ func (s *sparkDetector) read(ctx context.Context, version int64) (*deltalog.Comm
 
 // seeLarge examines a commit by its commitInfo alone, which Spark writes first.
 func (s *sparkDetector) seeLarge(ctx context.Context, version int64) error {
-	info, entry, err := logOps.LargeInfo(s.c.log, ctx, version)
+	info, entry, err := s.c.log.LargeInfo(ctx, version)
 	s.see(&deltalog.Commit{Version: version, Entry: entry, Info: info})
 	return err
 }

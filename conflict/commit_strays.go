@@ -64,7 +64,7 @@ func (c *Committer) deleteStrays(ctx context.Context, writes []ownWrite) bool {
 	cleanup.Run(ctx, func(ctx context.Context) {
 		for _, w := range writes {
 			before := w.confirmed.newest
-			if err := viewOps.CheckWritable(c.log, ctx, before); !errors.Is(err, deltalog.ErrReplaced) {
+			if err := c.log.CheckWritable(ctx, before); !errors.Is(err, deltalog.ErrReplaced) {
 				continue // a drop deletes all commits from before the write
 			}
 			if c.isCutOff(ctx, w.version, before.Metadata.ID) {

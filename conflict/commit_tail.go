@@ -175,7 +175,7 @@ func (t *tail) complete(s *deltalog.Head) {
 	t.replace(s)
 }
 
-// setSize fills in the size of a known version.
+// SetSize fills in the size of a known version.
 func (t *tail) setSize(s *deltalog.Head) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -26,7 +26,7 @@ func ParseWinner(version int64, commit []byte) (*Winner, error) {
 	if err != nil {
 		return nil, err
 	}
-	commitOps.Detach(w.parsed.Commit)
+	w.parsed.Commit.Detach()
 	return w, nil
 }
 
@@ -75,7 +75,7 @@ var errNoActions = errors.New("the commit has no action of the Delta protocol: p
 func checkIsCommit(c *deltalog.Commit) error {
 	const pass = "pass the file %s"
 	switch {
-	case commitOps.IsCheckpoint(c):
+	case c.IsCheckpoint():
 		return fmt.Errorf("the data is a checkpoint, not a commit: "+pass, c.Entry.Name)
 	case c.Protocol != nil && slices.ContainsFunc(c.Protocol.Siblings, isChecksumMember):
 		return fmt.Errorf("the data is a checksum file, not a commit: "+pass, c.Entry.Name)

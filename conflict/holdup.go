@@ -6,9 +6,9 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 )
 
-// track begins a call of a program. The caller defers explain, which adds to the call's error what it has waited for.
-// requests are those of the table's store.
-func track(ctx context.Context, requests *holdup.Record) (_ context.Context, explain func(*error)) {
+// TrackCall begins a call of a program. The caller defers explain, which adds to the call's error what it has waited
+// for. requests are those of the table's store.
+func TrackCall(ctx context.Context, requests *holdup.Record) (_ context.Context, explain func(*error)) {
 	ctx, call := holdup.Track(ctx, requests)
 	return ctx, func(err *error) {
 		defer call.End()

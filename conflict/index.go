@@ -61,13 +61,13 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 	if log == nil {
 		return nil, errors.New("conflict: an index needs a log: pass the result of deltalog.Open")
 	}
-	ctx, explain := track(ctx, hedge.Requests(log.Guarded()))
+	ctx, explain := TrackCall(ctx, hedge.Requests(log.Guarded()))
 	defer explain(&err)
 	x := &Index{log: log, memory: o.SharedLimit.shared().Table(0, o.MaxBytes).Files}
-	x.hazards = &logOps.State(log).Hazards
+	x.hazards = &log.SharedState().Hazards
 	x.head, err = log.Head(ctx)
-	if err == nil && !tailOps.ListsBatches(x.head) { // programs may read the batches from Head before any Begin
-		x.head, err = tailOps.WithBatches(log, ctx, x.head)
+	if err == nil && !x.head.ListsBatches() { // programs may read the batches from Head before any Begin
+		x.head, err = log.WithBatches(ctx, x.head)
 	}
 	if err != nil {
 		return nil, errtext.Errorf("conflict: opening an index: %w", err)
@@ -85,7 +85,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 // Close frees the memory of the index, and ends its work in the background. Later selections scan the log.
 func (x *Index) Close() {
 	x.files.Close()
-	logOps.State(x.log).Strays.Evict()
+	x.log.SharedState().Strays.Evict()
 }
 
 // Head returns the newest version that the index has seen in the log, without a request.
@@ -119,19 +119,19 @@ func (x *Index) origin() origin {
 // The transaction's Protocol, its Metadata and the values of its Txns are the index's own objects, which all its
 // transactions share. Don't change them: to alter the table, put a changed copy into Actions.
 func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
-	ctx, explain := track(ctx, hedge.Requests(x.log.Guarded()))
+	ctx, explain := TrackCall(ctx, hedge.Requests(x.log.Guarded()))
 	defer explain(&err)
 	defer host.Recover(&err)
 	ctx, end := labels.Begin(ctx, labels.Select, x.name, x.Head().Metadata)
 	defer end()
 	const polls = true
-	confirmation := logOps.State(x.log).ExpectCommit(polls)
+	confirmation := x.log.SharedState().ExpectCommit(polls)
 	newest, err := x.polls.Do(ctx, struct{}{})
 	if err != nil {
 		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
 	}
 	txn := &Transaction{}
-	if err := txn.readHead(viewOps.ForSelection(x.log, newest.head)); err != nil {
+	if err := txn.readHead(x.log.ForSelection(newest.head)); err != nil {
 		return nil, err
 	}
 	txn.origin = origin{index: x, jumps: newest.jumps}
@@ -146,7 +146,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 // The transaction may also come from a [Committer], or from [Transaction.ReadFrom]. The index then polls the log
 // first. The error matches [deltalog.ErrReplaced] if the table has been recreated, or restored from a backup.
 func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_ []*action.Add, err error) {
-	ctx, explain := track(ctx, hedge.Requests(x.log.Guarded()))
+	ctx, explain := TrackCall(ctx, hedge.Requests(x.log.Guarded()))
 	defer explain(&err)
 	defer host.Recover(&err)
 	if txn == nil || txn.head == nil || txn.Metadata == nil || txn.ReadVersion != txn.head.Version {
@@ -169,8 +169,8 @@ func (x *Index) SelectFiles(ctx context.Context, txn *Transaction, read Read) (_
 	})
 }
 
-// listing is like SelectFiles for a transaction from this index's Begin, but selects no files yet.
-func (x *Index) listing(txn *Transaction, read Read) (fileindex.Listing, error) {
+// Listing is like SelectFiles for a transaction from this index's Begin, but selects no files yet.
+func (x *Index) Listing(txn *Transaction, read Read) (fileindex.Listing, error) {
 	at := txn.head
 	program, err := CompileReads(at.Metadata, txn.Env, []Read{read}, vectorized.Options{})
 	if err != nil {

@@ -82,7 +82,7 @@ func (e Scanned) String() string {
 
 // warn logs advice for the operator. It is no event, because an observer would ignore a kind that it doesn't know.
 func (x *Index) warn(text string) {
-	table := &logOps.State(x.log).Label
+	table := &x.log.SharedState().Label
 	labels.Logger(table.Output(), cmp.Or(x.name, table.Name()), x.Head().Metadata).Warn("conflict: " + text)
 }
 
@@ -90,7 +90,7 @@ func (x *Index) warn(text string) {
 func (o IndexOptions) scanReporter(log *deltalog.Log) func(context.Context, fileindex.ScanReport) {
 	var warning sync.Once
 	return func(ctx context.Context, r fileindex.ScanReport) {
-		table := &logOps.State(log).Label
+		table := &log.SharedState().Label
 		ctx = labels.WithName(ctx, table.Name())
 		switch {
 		case o.Observer != nil:

@@ -52,7 +52,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 	x.mu.Unlock()
 
 	// The first poll confirms the batches. OpenIndex doesn't, because a committer may never use its index.
-	if head, err = tailOps.WithBatches(x.log, ctx, head); err != nil { // the log may no longer have that version
+	if head, err = x.log.WithBatches(ctx, head); err != nil { // the log may no longer have that version
 		x.forgetHistory()
 		return x.jump(ctx, forgetFiles)
 	}
@@ -60,7 +60,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 	var confirmed map[int64]*deltalog.Commit
 	var confirming sync.WaitGroup
 	confirming.Go(func() { confirmed = x.confirm(ctx, head.Version+1, expected) })
-	files, continued, err := tailOps.Following(x.log, ctx, head)
+	files, continued, err := x.log.Following(ctx, head)
 	confirming.Wait()
 	if err != nil {
 		return pollResult{}, err
@@ -92,7 +92,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 		}
 		x.hazards.See(fileindex.ForHazards(c))
 		if ledger.Respells(c.Info) { // any other commit may be this program's own
-			logOps.State(x.log).Ledger.SeeWriter(c.Info)
+			x.log.SharedState().Ledger.SeeWriter(c.Info)
 		}
 		x.move(jumps, head, c)
 	}
@@ -105,7 +105,7 @@ func (x *Index) poll(ctx context.Context, _ []struct{}) (_ pollResult, err error
 // forgetHistory drops what the log's users know of earlier commits, because the log doesn't continue them.
 func (x *Index) forgetHistory() {
 	x.hazards.Forget()
-	logOps.State(x.log).Strays.Restart()
+	x.log.SharedState().Strays.Restart()
 }
 
 // expected returns the newest version that a poll reads without waiting for its listing. A busy table has about as many
@@ -182,5 +182,5 @@ func (x *Index) readHead(ctx context.Context) (*deltalog.Head, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tailOps.WithBatches(x.log, ctx, head)
+	return x.log.WithBatches(ctx, head)
 }

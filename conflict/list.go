@@ -77,7 +77,7 @@ func compileListing(s *deltalog.Snapshot, env predicate.Env, reads []Read) (_ *v
 	return p.stats.Program, nil
 }
 
-// yieldFiles runs a listing. A panic of the scan becomes its error, but only while the caller's loop waits for a file:
+// YieldFiles runs a listing. A panic of the scan becomes its error, but only while the caller's loop waits for a file:
 // Go forbids recovering from a panic of that loop, and yielding after its end.
 func yieldFiles(
 	ctx context.Context, s *deltalog.Snapshot, program *vectorized.Program, yield func(ListedFile, error) bool,

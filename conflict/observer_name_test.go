@@ -47,7 +47,7 @@ func TestEventsNameTheirOwnTable(t *testing.T) {
 		if records == 0 || strings.Count(logged.String(), "table="+name) != records {
 			t.Errorf("table %s is missing in: %s", name, &logged)
 		}
-		if got := logOps.State(g.Log()).Label.Name(); got != name {
+		if got := g.Log().SharedState().Label.Name(); got != name {
 			t.Errorf("schedules get the name %q, want %q", got, name)
 		}
 	}

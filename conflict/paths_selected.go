@@ -10,9 +10,9 @@ import (
 // A selection takes its paths from the log, so a commit needn't look them up. Those that a caller has put into
 // ReadFiles prove nothing.
 
-// confirmPaths records that the read version has the files in ReadFiles, and the given ones, under exactly these paths.
-// It doesn't affect earlier copies of the transaction. It isn't exported, because a wrong promise would double rows.
-func (t *Transaction) confirmPaths(paths ...string) {
+// ConfirmPaths records that the read version has the files in ReadFiles, and the given ones, under exactly these paths.
+// It doesn't affect earlier copies of the transaction. Programs must not call it: a wrong promise doubles rows.
+func (t *Transaction) ConfirmPaths(paths ...string) {
 	confirmed := map[string]bool{}
 	maps.Copy(confirmed, t.confirmed)
 	keep := func(path string) {
@@ -43,8 +43,8 @@ func (t *Transaction) doubtsPath(path string) bool {
 	return t.reused() || !selected && !t.confirmed[path]
 }
 
-// basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.
-func (t *Transaction) basis() ledger.Basis {
+// Basis returns the basis of the view that the transaction has read. It is zero if the caller has set the fields.
+func (t *Transaction) Basis() ledger.Basis {
 	if t.head == nil {
 		return ledger.Basis{}
 	}

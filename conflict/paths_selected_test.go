@@ -167,7 +167,7 @@ func TestOnlyASelectionExcusesAMisspelledCompaction(t *testing.T) {
 		{"a selection", func(*Transaction) {}, Clear},
 		{"a selection of another package", func(txn *Transaction) {
 			txn.selected = nil
-			txn.confirmPaths()
+			txn.ConfirmPaths()
 		}, Clear},
 		{"no selection", func(txn *Transaction) { txn.selected = nil }, Conflicting},
 		{"a selection of an earlier version", func(txn *Transaction) { txn.ReadVersion++ }, Conflicting},
@@ -200,7 +200,7 @@ func TestAnEngineMarksASelectedFileWhosePathIsNoURI(t *testing.T) {
 	mustBeClear(t)(Check(t.Context(), txn))
 
 	txn.selected = nil
-	txn.confirmPaths() // as a selection of another package does
+	txn.ConfirmPaths() // as a selection of another package does
 	mustBeClear(t)(Check(t.Context(), txn))
 }
 

@@ -52,17 +52,17 @@ func (r Read) brief() string {
 	return abridged(r.SQL)
 }
 
-// nameRead makes a read the cause of a conflict.
-func (c *Conflict) nameRead(index int, read Read) {
+// NameRead makes a read the cause of a conflict.
+func (c *Conflict) NameRead(index int, read Read) {
 	c.Read = index
 	c.Predicate = read.brief()
 }
 
-// nameOnlyRead is nameRead for a conflict over a file that was read. If there are several reads, it names none, because
+// nameOnlyRead is NameRead for a conflict over a file that was read. If there are several reads, it names none, because
 // only the file's rows would show the right one.
 func (c *Conflict) nameOnlyRead(reads []Read) {
 	if len(reads) == 1 {
-		c.nameRead(0, reads[0])
+		c.NameRead(0, reads[0])
 	}
 }
 

@@ -2,13 +2,10 @@ package conflict
 
 import "github.com/deltaskip/deltaskip/action"
 
-// Some transactions only complete the adds of files that the table has, with row ids or statistics. Each file stands
-// alone, so such a transaction can leave out the files that a winner has changed, and commit the rest. A conflict for
-// each would let a busy writer starve it.
-
-// yieldFiles makes a transaction such a one. Its actions must be copies of adds of its read version, with other
-// statistics. It isn't exported, because Delta reports a conflict instead, and so do the released checks.
-func (t *Transaction) yieldFiles() { t.yieldsFiles = true }
+// YieldFiles lets the transaction leave out the files that a winner has changed, and commit the rest. Its actions must
+// be copies of adds of its read version, with row ids or other statistics. Each such file stands alone, and a conflict
+// for each would let a busy writer starve the transaction. Programs must not call it: other actions could get lost.
+func (t *Transaction) YieldFiles() { t.yieldsFiles = true }
 
 // rebaseYielded leaves to the winner the files that it has removed or added again. Its add may have other tags, row ids
 // or even contents, which the loser would undo. If no file remains, that is a conflict.

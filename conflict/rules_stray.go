@@ -29,7 +29,7 @@ type earlierRemoves struct {
 }
 
 func removesUpTo(log *deltalog.Log, version int64) earlierRemoves {
-	return earlierRemoves{view: logOps.State(log).Strays.View(version), log: log}
+	return earlierRemoves{view: log.SharedState().Strays.View(version), log: log}
 }
 
 // A reusedFile is a file that may be in the table, and whose rows a transaction keeps there.
@@ -95,7 +95,7 @@ func (t *Transaction) checkStrayRemoves(ctx context.Context, log *deltalog.Log, 
 	view := t.viewOfRemoves(log)
 	lacksRemoves := !view.IsComplete() && needAllRemoves(files)
 	if lacksRemoves {
-		endTurn, err := logOps.State(log).Strays.TakeTurn(ctx)
+		endTurn, err := log.SharedState().Strays.TakeTurn(ctx)
 		if err == nil {
 			defer endTurn() // the lookup also serves the transactions that wait
 			view, lacksRemoves, err = t.completeRemoves(ctx, log)
@@ -136,7 +136,7 @@ func (t *Transaction) hasViewOfRemoves() bool { return !t.removes.view.IsZero() 
 func (t *Transaction) viewOfRemoves(log *deltalog.Log) strays.View {
 	view := t.removes.view
 	if !t.hasViewOfRemoves() {
-		view = logOps.State(log).Strays.View(t.ReadVersion)
+		view = log.SharedState().Strays.View(t.ReadVersion)
 	}
 	if t.hasSelection() {
 		return view
@@ -148,10 +148,10 @@ func (t *Transaction) viewOfRemoves(log *deltalog.Log) strays.View {
 func (t *Transaction) completeRemoves(
 	ctx context.Context, log *deltalog.Log,
 ) (_ strays.View, needsLookup bool, _ error) {
-	if !t.hasViewOfRemoves() && !logOps.State(log).Strays.View(t.ReadVersion).IsComplete() {
+	if !t.hasViewOfRemoves() && !log.SharedState().Strays.View(t.ReadVersion).IsComplete() {
 		_, _ = log.HeadAt(ctx, t.ReadVersion) // it finds the version's checkpoint. After an error, a lookup decides
 	}
-	return removalOps.Complete(log, ctx, t.viewOfRemoves(log))
+	return log.CompleteRemoves(ctx, t.viewOfRemoves(log))
 }
 
 // lookUpSuspects decides by a new snapshot, which has the newest checkpoint.
@@ -175,8 +175,8 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 			const text = "conflict: not committed: %s was removed before version %d: %w"
 			return unlessTriedBefore(fmt.Errorf(text, f.path, version, ErrCleanedUp), t)
 		case !isLive && f.isExpected: // a checkpoint has dropped the file since it was selected
-			logOps.State(log).Ledger.Basis().Contradict(version)
-			t.basis().Contradict(version) // the transaction may come from another Log
+			log.SharedState().Ledger.Basis().Contradict(version)
+			t.Basis().Contradict(version) // the transaction may come from another Log
 			return contradictedError(t)
 		}
 	}
@@ -190,7 +190,7 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 
 // removersAt returns those data files that a version has, each with the version of its stray remove, or -1.
 func removersAt(ctx context.Context, log *deltalog.Log, version int64, files []reusedFile) (map[uint64]int64, error) {
-	logOps.State(log).Strays.WantPlain()
+	log.SharedState().Strays.WantPlain()
 	s, err := logSnapshots{log}.snapshotAt(ctx, version)
 	if err != nil {
 		return nil, err
@@ -200,21 +200,21 @@ func removersAt(ctx context.Context, log *deltalog.Log, version int64, files []r
 	for _, f := range files {
 		wanted[f.id().Data] = true
 	}
-	return removalOps.LookUp(s, ctx, wanted)
+	return s.LookUpStrays(ctx, wanted)
 }
 
-// mayHaveStrays reports whether a remove may have missed a file of a version that the transaction's log has read. It
+// MayHaveStrays reports whether a remove may have missed a file of a version that the transaction's log has read. It
 // makes no request.
-func (t *Transaction) mayHaveStrays() bool {
+func (t *Transaction) MayHaveStrays() bool {
 	view := t.removes.view
-	return !view.IsEmpty() || !view.IsComplete() && logOps.State(t.removes.log).Strays.WantsPlain()
+	return !view.IsEmpty() || !view.IsComplete() && t.removes.log.SharedState().Strays.WantsPlain()
 }
 
-// checkReuse is for a dry run. It returns the error that a commit would get for keeping the rows of some files, which
+// CheckReuse is for a dry run. It returns the error that a commit would get for keeping the rows of some files, which
 // were selected for the transaction.
-func (t *Transaction) checkReuse(ctx context.Context, adds []*action.Add) error {
+func (t *Transaction) CheckReuse(ctx context.Context, adds []*action.Add) error {
 	selecting := *t
-	selecting.confirmPaths()
+	selecting.ConfirmPaths()
 	return selecting.checkStrayRemoves(ctx, t.removes.log, func(yield func(reusedFile) bool) {
 		for _, add := range adds {
 			if !yield(reusedFile{path: add.Path, vector: add.DeletionVector, isExpected: true}) {

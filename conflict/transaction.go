@@ -48,7 +48,7 @@ type Transaction struct {
 	// confirmed has the paths that the selections of a table have returned, if they have several spellings. It is nil
 	// without such a selection.
 	confirmed   map[string]bool
-	yieldsFiles bool // see [Transaction.yieldFiles]
+	yieldsFiles bool // see [Transaction.YieldFiles]
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] or [Checker] reads them from the log, and an [Engine] returns an error
@@ -117,6 +117,10 @@ type Transaction struct {
 	// current_date() may be any day in that period.
 	Env predicate.Env
 }
+
+// ExpectConfirmation names the read that confirms the table while the transaction is prepared. An open table calls it
+// with the result of [tablestate.State.ExpectCommit]. Programs don't call it.
+func (t *Transaction) ExpectConfirmation(number int64) { t.confirmation = number }
 
 // A RowFinder returns the first row of a data file that a transaction would have read, among the rows for which wanted
 // returns true. It ignores the file's deletion vector. The add action may have no more than a path and partition
@@ -425,7 +429,7 @@ func (t *Transaction) ReadFrom(s *deltalog.Snapshot) error {
 		t.selected = nil
 	}
 	err := t.readHead(s.Head())
-	t.removes = earlierRemoves{view: removalOps.View(s), log: removalOps.LogOf(s)}
+	t.removes = earlierRemoves{view: s.StrayView(), log: s.Log()}
 	return err
 }
 
@@ -444,7 +448,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.origin = origin{}
 	t.removes = earlierRemoves{}
 	t.confirmation = 0
-	if tailOps.ListsBatches(h) {
+	if h.ListsBatches() {
 		batches, _ := h.Txns()
 		t.Txns = maps.Collect(batches)
 	}

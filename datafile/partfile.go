@@ -57,8 +57,8 @@ func (t *Table) newName(dir string, number int) string {
 	return filename.New(t.id, dir, number)
 }
 
-// movedName returns a name that a mover could choose for the rows of a file.
-func (t *Table) movedName(like *action.Add) string { return t.newName(folderOf(like), 0) }
+// MovedName returns a name that a mover could choose for the rows of a file.
+func (t *Table) MovedName(like *action.Add) string { return t.newName(folderOf(like), 0) }
 
 // begin begins the file of a group's partition.
 func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {

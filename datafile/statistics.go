@@ -9,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -40,10 +39,10 @@ func (t *Table) newStatistics() *statistics {
 	return s
 }
 
-// statisticsText returns the statistics of a file whose rows the caller has read. They cover the indexed columns, and
-// some more. statisticsText releases the arrays of the summaries.
-func (t *Table) statisticsText(
-	rows int64, more []*schema.Column, summarize func(*schema.Column) bridge.Summary[arrow.Array],
+// StatisticsText returns the statistics of a file whose rows the caller has read. They cover the indexed columns, and
+// some more. StatisticsText releases the arrays of the summaries.
+func (t *Table) StatisticsText(
+	rows int64, more []*schema.Column, summarize func(*schema.Column) datacolumn.Summary,
 ) string {
 	s := t.newStatistics()
 	s.rows = rows

@@ -13,7 +13,7 @@ import (
 // This file connects the log with a disk cache. Package caching has the rules.
 
 // cached returns the store for the contents of commits, checksum files and checkpoints.
-func (l *Log) cached() logstore.Store { return l.sharedState().Cached(l.store) }
+func (l *Log) cached() logstore.Store { return l.SharedState().Cached(l.store) }
 
 // listedCommit is [Log.Commit] for a file of the caller's listing.
 func (l *Log) listedCommit(ctx context.Context, f CommitFile) (*Commit, error) {
@@ -42,11 +42,11 @@ func (l *Log) forgetVersion(ctx context.Context, version int64) {
 	}
 }
 
-// forget drops all files of a snapshot, because it contradicts a checksum file.
-func (s *Snapshot) forget() {
+// Forget drops all files of a snapshot, because it contradicts a checksum file.
+func (s *Snapshot) Forget() {
 	s.log.forget(s.segment)
 	if s.checkpoint != nil {
-		replayOps.Forget(s.checkpoint.Checkpoint)
+		s.checkpoint.Checkpoint.Forget()
 	}
 }
 

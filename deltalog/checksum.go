@@ -173,8 +173,8 @@ func (s *Snapshot) Validate(ctx context.Context) error {
 	return stored.compare(ctx, sum, ChecksumError{Version: s.Version})
 }
 
-// validateHead is like Validate, for a head of the same version that was derived from single commits.
-func (s *Snapshot) validateHead(ctx context.Context, h *Head) error {
+// ValidateHead is like Validate, for a head of the same version that was derived from single commits.
+func (s *Snapshot) ValidateHead(ctx context.Context, h *Head) error {
 	if h.Version != s.Version {
 		return fmt.Errorf("deltalog: a head of version %d doesn't describe version %d", h.Version, s.Version)
 	}
@@ -187,7 +187,7 @@ func (s *Snapshot) compare(ctx context.Context, sum *wholeChecksum, about Checks
 		if got == want {
 			return nil
 		}
-		s.forget()
+		s.Forget()
 		e := about
 		e.Field = field
 		e.Got = got

@@ -18,13 +18,13 @@ import (
 // openedAtOnce is how many files a verification opens at the same time.
 const openedAtOnce = 32
 
-// withCorrection calls read with the snapshot, unless m says that its checkpoint is wrong. Then read gets the version
+// WithCorrection calls read with the snapshot, unless m says that its checkpoint is wrong. Then read gets the version
 // as older files of the log describe it, in a snapshot that is valid only during the call. m comes from
 // [Snapshot.Compare], and may be nil.
 //
 // A correction only restores files that the checkpoint lacks. If one of them no longer exists, nobody could scan the
 // corrected table, so the error matches [ErrMismatch].
-func (s *Snapshot) withCorrection(ctx context.Context, m *Mismatch, read func(*Snapshot) error) error {
+func (s *Snapshot) WithCorrection(ctx context.Context, m *Mismatch, read func(*Snapshot) error) error {
 	if m == nil || !m.CheckpointWrong {
 		return read(s)
 	}
@@ -37,7 +37,7 @@ func (s *Snapshot) withCorrection(ctx context.Context, m *Mismatch, read func(*S
 	}
 	defer right.Close() // only read: nothing is lost when closing fails
 	// The log may have changed, so that right has another start than the replay that has decided.
-	return right.verified(ctx, func(right *Snapshot, _ *Mismatch) error {
+	return right.Verified(ctx, func(right *Snapshot, _ *Mismatch) error {
 		if err := s.checkRestorable(ctx, right, m); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatc
 	hash := func(k action.Key) filehash.Key { return filehash.KeyOf([]byte(k.Path), []byte(k.DV)) }
 	unmatched := map[filehash.Key]bool{} // the adds of s that right hasn't yielded yet
 	removed := map[filehash.Key]bool{}
-	for c, err := range s.columns(ctx, storedadds.Identity) {
+	for c, err := range s.Columns(ctx, storedadds.Identity) {
 		if err != nil {
 			return err
 		}
@@ -121,7 +121,7 @@ func (s *Snapshot) eachLostFile(ctx context.Context, right *Snapshot, m *Mismatc
 			unmatched[hash(c.ActionKey(i))] = true
 		}
 	}
-	for r, err := range s.briefRemoves(ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return err
 		}

@@ -116,8 +116,8 @@ func (s *checksumSearch) beyond(ctx context.Context) (*checksumFile, error) {
 	return nil, nil
 }
 
-// canVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
-func (l *Log) canVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
+// CanVerifyBy reads a checksum file, and reports whether [Snapshot.Compare] can use it.
+func (l *Log) CanVerifyBy(ctx context.Context, checksum logstore.Entry) (bool, error) {
 	crc, err := l.readChecksumFile(ctx, CommitFile{Entry: checksum}, nil)
 	return crc != nil, err
 }

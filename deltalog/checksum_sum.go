@@ -88,13 +88,13 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 	file := func(path string) filehash.Key { return key(action.Key{Path: action.CanonicalPath(path)}) }
 	var removed filehash.Key
 	keys := map[filehash.Key]filehash.Key{} // for each known file: the key of its live add, or removed
-	for r, err := range s.briefRemoves(ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return err
 		}
 		keys[file(r.Path)] = removed
 	}
-	for c, err := range s.columns(ctx, storedadds.Identity) {
+	for c, err := range s.Columns(ctx, storedadds.Identity) {
 		if err != nil {
 			return err
 		}

@@ -98,7 +98,7 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 	if s.checkpoint == nil {
 		return summary{size: &Size{}}, nil // every table starts empty
 	}
-	t, err := replayOps.Totals(s.checkpoint.Checkpoint, ctx)
+	t, err := s.checkpoint.Checkpoint.Totals(ctx)
 	if err != nil {
 		return summary{}, errtext.Errorf("deltalog: %w", err)
 	}
@@ -154,7 +154,7 @@ func (t checksumTest) failed() bool { return t.got.contradicts(t.want) }
 func (c *comparison) run(ctx context.Context) (v Verification, err error) {
 	defer func() {
 		if c.snapshot != nil && (v.Mismatch != nil || errors.Is(err, ErrMismatch)) { // it may stem from a cache
-			c.snapshot.forget()
+			c.snapshot.Forget()
 		}
 	}()
 	v, err = c.attempt(ctx, !c.seg.checkpoint.lacksChecksum)
@@ -280,15 +280,15 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 	return c.log.addUp(ctx, stored, commits, c.known)
 }
 
-// verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
-// [Snapshot.Compare] does. read gets the snapshot of [Snapshot.withCorrection], and the mismatch or nil.
-func (s *Snapshot) verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
+// Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
+// [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
+func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	ctx = caching.Bypass(ctx)
 	return s.WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)
 		if err != nil {
 			return err
 		}
-		return s.withCorrection(ctx, v.Mismatch, func(s *Snapshot) error { return read(s, v.Mismatch) })
+		return s.WithCorrection(ctx, v.Mismatch, func(s *Snapshot) error { return read(s, v.Mismatch) })
 	})
 }

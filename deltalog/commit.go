@@ -19,7 +19,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
-	"github.com/deltaskip/deltaskip/internal/value/fileline"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -41,9 +40,15 @@ type Commit struct {
 	cache logstore.Store // that has kept the text; nil if there is none
 
 	adds         []addText
-	hash         uint64 // of the text; see [ledger.Fingerprint]
-	isCheckpoint bool   // the text has the action that every V2 checkpoint has, and that no commit may have
+	hash         uint64
+	isCheckpoint bool
 }
+
+// Hash returns the hash of the commit's text: see [ledger.Fingerprint].
+func (c *Commit) Hash() uint64 { return c.hash }
+
+// IsCheckpoint reports whether the text has the action that every V2 checkpoint has, and that no commit may have.
+func (c *Commit) IsCheckpoint() bool { return c.isCheckpoint }
 
 // An addText is the text of an add in its commit. It is known to be valid JSON.
 type addText struct {
@@ -265,7 +270,7 @@ func parsePiece(
 // scanned. It refuses all lines that a replay refuses.
 func parseLine(text []byte, scanned *colstats.Line, scan func([]byte) error) (action.Action, error) {
 	if bytes.HasPrefix(text, []byte(`{"remove":`)) {
-		if r, ok := fileline.Parse(text).(*action.Remove); ok {
+		if r, ok := action.ParseLikeScanner(text).(*action.Remove); ok {
 			return r, action.CheckInside(unsafe.Slice(unsafe.StringData(r.Path), len(r.Path)))
 		}
 	}
@@ -306,8 +311,8 @@ func (c *Commit) put(a action.Action) {
 	}
 }
 
-// detach copies the lines of the adds, which are all that refers to the parsed data. The commit must not be shared yet.
-func (c *Commit) detach() {
+// Detach copies the lines of the adds, which are all that refers to the parsed data. The commit must not be shared yet.
+func (c *Commit) Detach() {
 	lines := make([][]byte, len(c.adds)+1)
 	for i, add := range c.adds {
 		lines[i] = add.text

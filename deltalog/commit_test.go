@@ -243,7 +243,7 @@ func TestTheKeyOfAnAddIsThatOfReplay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.addKey(0) != filehash.KeyOf([]byte(add.Path), []byte(add.DeletionVector.UniqueID())) {
+			if c.AddKey(0) != filehash.KeyOf([]byte(add.Path), []byte(add.DeletionVector.UniqueID())) {
 				t.Errorf("%s has another key", text)
 			}
 		}

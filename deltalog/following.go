@@ -12,12 +12,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/store/storekind"
 )
 
-// following returns the commits after a head, for a caller that keeps the head's files. It takes one round trip. In a
+// Following returns the commits after a head, for a caller that keeps the head's files. It takes one round trip. In a
 // store whose listings can't start at a name, it takes more if there are several commits, or if the head is old.
 //
 // If continued is false, the caller has to read the table again: commits were cleaned up, or the log may have been
 // replaced. This is stricter than [Log.CheckNotReplaced]: if the head had a commit, the log must still have that one.
-func (l *Log) following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
+func (l *Log) Following(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
 	switch {
 	case l.mayProbe(known) && !storekind.IsRemote(l.given):
 		// The head's commit is compared last. A clean-up that has freed a later name has deleted that commit, too.

@@ -38,6 +38,9 @@ type Head struct {
 // A ledgerView lets other packages of this module call [ledger.BasisOf] on the type that embeds it.
 type ledgerView = ledger.View
 
+// ListsBatches reports whether the head has the batches of all applications, even if the log has yet to confirm them.
+func (h *Head) ListsBatches() bool { return !h.partial }
+
 // Txn returns the last batch that an application has committed, or nil if it has committed none. The second result is
 // false if only the log can tell. The first is then nil, or what a checksum file lists.
 func (h *Head) Txn(appID string) (txn *action.Txn, known bool) {

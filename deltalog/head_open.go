@@ -166,10 +166,10 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 	return h, nil
 }
 
-// withBatches returns a result of [Log.Head] with the batches of all applications. It is for callers that can't wait
+// WithBatches returns a result of [Log.Head] with the batches of all applications. It is for callers that can't wait
 // until a batch is asked for. So that tables without batches pay nothing, it believes an empty list in a checksum file,
 // which can't have the batch of a lost commit.
-func (l *Log) withBatches(ctx context.Context, h *Head) (*Head, error) {
+func (l *Log) WithBatches(ctx context.Context, h *Head) (*Head, error) {
 	if !h.partial && !h.doubted() {
 		return h, nil
 	}

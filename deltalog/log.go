@@ -62,16 +62,16 @@ func Open(store logstore.Store, o Options) *Log {
 	}
 }
 
-// withOptions returns a log that reads with other options, and shares its store and its state with l.
-func (l *Log) withOptions(o Options) *Log {
+// WithOptions returns a log that reads with other options, and shares its store and its state with l.
+func (l *Log) WithOptions(o Options) *Log {
 	other := *l
 	other.o = o.withDefaults()
 	return &other
 }
 
-// sharedState returns what the users of the log know together. Callers that read nothing may have a nil log, and
+// SharedState returns what the users of the log know together. Callers that read nothing may have a nil log, and
 // share nothing.
-func (l *Log) sharedState() *tablestate.State {
+func (l *Log) SharedState() *tablestate.State {
 	if l == nil || l.state == nil {
 		return tablestate.New(nil)
 	}
@@ -83,6 +83,9 @@ func (l *Log) Store() logstore.Store { return l.given }
 
 // Guarded returns the store as the log uses it: its requests always end, and its stragglers are sent again.
 func (l *Log) Guarded() logstore.Store { return l.store }
+
+// Options returns the options of the log, with the defaults filled in.
+func (l *Log) Options() Options { return l.o }
 
 // A CommitFile is a commit in a listing.
 type CommitFile struct {
@@ -102,8 +105,8 @@ func (l *Log) Since(ctx context.Context, version int64) ([]CommitFile, error) {
 	})
 }
 
-// trustedSince is like [Log.Since], but a commit in doubt counts as missing: see place_doubt.go.
-func (l *Log) trustedSince(ctx context.Context, version int64) ([]CommitFile, error) {
+// TrustedSince is like [Log.Since], but a commit in doubt counts as missing: see place_doubt.go.
+func (l *Log) TrustedSince(ctx context.Context, version int64) ([]CommitFile, error) {
 	return withoutGaps(func() ([]CommitFile, error) {
 		ls, err := l.listNew(ctx, l.listFrom(version+1, version))
 		if err != nil {
@@ -119,7 +122,7 @@ func (l *Log) trustedSince(ctx context.Context, version int64) ([]CommitFile, er
 // replaced is gone.
 func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
-		return l.trustedSince(ctx, version)
+		return l.TrustedSince(ctx, version)
 	}
 	_, commits, err := l.atAndAfter(ctx, version)
 	return commits, err

@@ -51,9 +51,9 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 // freshListing is for how long the listing behind a head replaces a new one.
 const freshListing = 2 * time.Second
 
-// partsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
+// PartsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
 // which saves the two round trips of a listing. h may be nil.
-func (l *Log) partsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
+func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 	if h != nil && h.listed != nil && l.isFresh(h.listed) {
 		if p, err := l.parts(ctx, h.listed, nil); !isBadCheckpoint(err) {
 			return p, err
@@ -111,8 +111,8 @@ func (l *Log) metadataOf(ctx context.Context, c *checkpoint.Checkpoint, set chec
 // AddLine returns the i-th add as a line of JSON. The caller must not change it.
 func (c *Commit) AddLine(i int) []byte { return c.adds[i].text }
 
-// addKey returns the key of the i-th add's file.
-func (c *Commit) addKey(i int) filehash.Key {
+// AddKey returns the key of the i-th add's file.
+func (c *Commit) AddKey(i int) filehash.Key {
 	add := &c.adds[i]
 	if add.pathAt > 0 {
 		return filehash.KeyOf(add.text[add.pathAt:][:add.pathBytes], nil)
@@ -122,9 +122,9 @@ func (c *Commit) addKey(i int) filehash.Key {
 	return filehash.KeyOf(line.Path, line.DeletionVector)
 }
 
-// addOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
-func (c *Commit) addOffset(i int) int64 { return c.adds[i].offset }
+// AddOffset returns where the text of [Commit.AddLine] begins in the commit's file, in bytes.
+func (c *Commit) AddOffset(i int) int64 { return c.adds[i].offset }
 
-// removesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
+// RemovesBefore returns how many of the Removes come before the i-th add. If a commit both adds and removes a file,
 // which the protocol forbids, the later line counts.
-func (c *Commit) removesBefore(i int) int { return int(c.adds[i].removes) }
+func (c *Commit) RemovesBefore(i int) int { return int(c.adds[i].removes) }

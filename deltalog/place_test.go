@@ -176,7 +176,7 @@ func TestWhenASnapshotWasTheNewest(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if at := s.NewestAt(); at.IsZero() == newest || newest && (at.Before(before) || at.After(time.Now())) {
+		if at := s.newestAt(); at.IsZero() == newest || newest && (at.Before(before) || at.After(time.Now())) {
 			t.Errorf("version %d: %s", v, at)
 		}
 		s.Close()

@@ -282,7 +282,7 @@ func (l *Log) factsIn(
 		return has, nil
 	}
 	isOther := func(path, _ []byte) bool { return !subjects[fileSubject(string(path))] }
-	for c, err := range replayOps.Columns(s.checkpoint.Checkpoint, ctx, isOther, storedadds.Identity) {
+	for c, err := range s.checkpoint.Checkpoint.Columns(ctx, isOther, storedadds.Identity) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}
@@ -290,7 +290,7 @@ func (l *Log) factsIn(
 			has[liveFact(c.ActionKey(i))] = true
 		}
 	}
-	for r, err := range replayOps.BriefRemoves(s.checkpoint.Checkpoint, ctx, isOther) {
+	for r, err := range s.checkpoint.Checkpoint.BriefRemoves(ctx, isOther) {
 		if err != nil {
 			return nil, errtext.Errorf("deltalog: %w", err)
 		}

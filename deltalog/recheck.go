@@ -123,8 +123,8 @@ func (l *Log) recheck(ctx context.Context, from int64) (ls *listing, err error) 
 	return ls, nil
 }
 
-// relist lists the commits of some versions, without minding gaps. With watched, it also rechecks the watched commits.
-func (l *Log) relist(ctx context.Context, first, last int64, watched bool) (_ []CommitFile, err error) {
+// Relist lists the commits of some versions, without minding gaps. With watched, it also rechecks the watched commits.
+func (l *Log) Relist(ctx context.Context, first, last int64, watched bool) (_ []CommitFile, err error) {
 	var ls *listing
 	if watched {
 		ls, err = l.recheck(ctx, first)
@@ -137,9 +137,9 @@ func (l *Log) relist(ctx context.Context, first, last int64, watched bool) (_ []
 	return between(ls.commits, first, last), nil
 }
 
-// forSelection returns the head for a transaction whose files are yet to be selected, and so will be spelled as in the
+// ForSelection returns the head for a transaction whose files are yet to be selected, and so will be spelled as in the
 // checkpoints that are known by now.
-func (l *Log) forSelection(h *Head) *Head {
+func (l *Log) ForSelection(h *Head) *Head {
 	newest := l.state.Ledger.Basis().Checkpoint
 	basis := ledger.BasisOf(h)
 	if !newest.Supersedes(basis.Checkpoint) {

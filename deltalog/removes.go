@@ -112,8 +112,8 @@ func (c *removeCollector) finish() {
 	c.recent.Merge(c.record)
 }
 
-// reportRemoves records a commit by which a view moves on.
-func (l *Log) reportRemoves(c *Commit) {
+// ReportRemoves records a commit by which a view moves on.
+func (l *Log) ReportRemoves(c *Commit) {
 	recent := l.state.Strays
 	recent.SeeProtocol(c.Protocol)
 	files := strays.Commit{Version: c.Version, IsTrusted: strays.IsTrusted(c.Info)}
@@ -139,9 +139,9 @@ func (l *Log) reportRemoves(c *Commit) {
 	recent.See(&files)
 }
 
-// completeRemoves returns a view with the commits that it lacked. It reads them side by side, and line by line. Only a
+// CompleteRemoves returns a view with the commits that it lacked. It reads them side by side, and line by line. Only a
 // lookup helps if entries had to be dropped, or if the log has a newer checkpoint.
-func (l *Log) completeRemoves(ctx context.Context, v strays.View) (_ strays.View, needsLookup bool, _ error) {
+func (l *Log) CompleteRemoves(ctx context.Context, v strays.View) (_ strays.View, needsLookup bool, _ error) {
 	recent := l.state.Strays
 	recent.WantPlain()
 	v = recent.Renew(v)

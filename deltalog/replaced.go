@@ -25,9 +25,9 @@ func (l *Log) CheckNotReplaced(ctx context.Context, known *Head) error {
 	return l.checkNotReplaced(ctx, known, l.continuesTable)
 }
 
-// checkWritable is like [Log.CheckNotReplaced] for a caller that is about to write. It also fails if the head's commit
+// CheckWritable is like [Log.CheckNotReplaced] for a caller that is about to write. It also fails if the head's commit
 // is missing, although no checkpoint covers it. The later commits then stem from writers that haven't noticed a drop.
-func (l *Log) checkWritable(ctx context.Context, known *Head) error {
+func (l *Log) CheckWritable(ctx context.Context, known *Head) error {
 	return l.checkNotReplaced(ctx, known, func(ctx context.Context, known *Head) (bool, error) {
 		newest, err := l.Head(ctx)
 		isKnown := func(r Range) bool { return r.First <= known.Version && known.Version <= r.Last }

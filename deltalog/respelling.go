@@ -17,8 +17,8 @@ import (
 // This file looks for checkpoints of delta-rs before 1.0, which spell the paths of existing files differently. Only
 // callers with such a path get here.
 
-// respelling is [ledger.Ledger.Respelling], after a poll for new checkpoints if one is due.
-func (l *Log) respelling(ctx context.Context, known ledger.Checkpoint) (ledger.Checkpoint, error) {
+// Respelling is [ledger.Ledger.Respelling], after a poll for new checkpoints if one is due.
+func (l *Log) Respelling(ctx context.Context, known ledger.Checkpoint) (ledger.Checkpoint, error) {
 	if l.state.Ledger.HintDue() {
 		if err := l.pollCheckpoints(ctx); err != nil {
 			return ledger.NoCheckpoint, err

@@ -92,6 +92,6 @@ func (s *Snapshot) Size(ctx context.Context) (size Size, err error) {
 func (s *Snapshot) size(ctx context.Context) (Size, error) {
 	pinned := *s
 	pinned.pinned = true
-	t, err := storedadds.Sum(pinned.columns(ctx, storedadds.Size))
+	t, err := storedadds.Sum(pinned.Columns(ctx, storedadds.Size))
 	return Size{t.Files, t.Bytes}, err
 }

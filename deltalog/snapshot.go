@@ -310,6 +310,9 @@ func (s *Snapshot) apply(a action.Action) {
 	}
 }
 
+// Log returns the log that the snapshot was read from.
+func (s *Snapshot) Log() *Log { return s.log }
+
 // Close closes the checkpoint's files, unless another snapshot uses them. Call it after the last loop over the
 // snapshot has ended. From then on, a read gives its whole result or an error.
 func (s *Snapshot) Close() error {

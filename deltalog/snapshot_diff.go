@@ -39,10 +39,10 @@ const (
 	decodedAtOnce = 8 << 10
 )
 
-// diff calls onlyThen with the add of each file that only then has, and onlyNow likewise, in log order. The callbacks
+// Diff calls onlyThen with the add of each file that only then has, and onlyNow likewise, in log order. The callbacks
 // may keep and change the adds. Before that, it calls eachThen with each file of then, at least once. diff also
 // returns the totals of both snapshots.
-func diff(
+func Diff(
 	ctx context.Context, then, now *Snapshot, onlyThen, onlyNow func(*action.Add), eachThen func(path, vector []byte),
 ) (thenTotals, nowTotals storedadds.Totals, err error) {
 	then = then.current()
@@ -154,7 +154,7 @@ func (s *Snapshot) tally(
 	}
 	err = s.WithFallback(ctx, func(s *Snapshot) error {
 		t = tally{all: common, common: common, sums: make(bucketSums, buckets)}
-		for c, err := range s.columns(ctx, storedadds.Identity|storedadds.Size|storedadds.Rows) {
+		for c, err := range s.Columns(ctx, storedadds.Identity|storedadds.Size|storedadds.Rows) {
 			if err != nil {
 				return err
 			}
@@ -245,7 +245,7 @@ func (s *Snapshot) eachStoredAdd(ctx context.Context, visit func(*action.Add)) e
 	var selections []colstats.Selection
 	selected := 0
 	decode := func() error {
-		adds, err := selectionOps.Decode(ctx, selections)
+		adds, err := colstats.DecodeAdds(ctx, selections)
 		if err != nil {
 			return err
 		}

@@ -9,12 +9,9 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 )
-
-var differenceOps = bridge.Of[bridge.Differences[deltalog.Snapshot]]()
 
 // A side has the files that only one of two versions has, and the totals of that version.
 type side struct {
@@ -66,7 +63,7 @@ func TestDiffAgreesWithAddsOnGoldenTables(t *testing.T) {
 				}
 				before := sideOf(nil, nil)
 				after := sideOf(nil, nil)
-				before.Totals, after.Totals, err = differenceOps.Diff(
+				before.Totals, after.Totals, err = deltalog.Diff(
 					t.Context(), then, now, before.note, after.note, func(_, _ []byte) {})
 				want := []side{sideOf(thenAdds, nowAdds), sideOf(nowAdds, thenAdds)}
 				if diff := cmp.Diff(want, []side{before, after}); diff != "" || err != nil {

@@ -247,9 +247,10 @@ func TestLogNoticesDamageOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	before := log.NoticedDamage()
+	noticed := func() bool { return log.SharedState().Damaged.Swap(false) }
+	before := noticed()
 	_, err = paths(s.Adds(t.Context()))
-	got := []bool{before, log.NoticedDamage(), log.NoticedDamage()}
+	got := []bool{before, noticed(), noticed()}
 	if err != nil || !slices.Equal(got, []bool{false, true, false}) {
 		t.Errorf("before the read, and twice after it: %v, %v", got, err)
 	}

@@ -39,11 +39,11 @@ type BatchOptions struct {
 func (s *Snapshot) Batches(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions,
 ) iter.Seq2[*colstats.Batch, error] {
-	return s.batches(ctx, layout, o, storedadds.Request{})
+	return s.BatchesWith(ctx, layout, o, storedadds.Request{})
 }
 
-// batches is [Snapshot.Batches] for a caller that needs some fields of every add that Prune keeps.
-func (s *Snapshot) batches(
+// BatchesWith is [Snapshot.Batches] for a caller that needs some fields of every add that Prune keeps.
+func (s *Snapshot) BatchesWith(
 	ctx context.Context, layout *colstats.Layout, o BatchOptions, request storedadds.Request,
 ) iter.Seq2[*colstats.Batch, error] {
 	return func(yield func(*colstats.Batch, error) bool) {
@@ -53,7 +53,7 @@ func (s *Snapshot) batches(
 				Layout: layout, Stats: o.Stats, Seen: s.seen(), Prune: o.Prune, Paths: o.Paths, Left: o.Left,
 				Report: o.Report,
 			}
-			eachDelivered := replayOps.Track(s.checkpoint.Checkpoint, &scan, request)
+			eachDelivered := s.checkpoint.Checkpoint.Track(&scan, request)
 			_, err := forward(s.checkpoint.Batches(ctx, scan), yield)
 			if err == nil {
 				break
@@ -150,21 +150,21 @@ func (s *Snapshot) setColumns(b *colstats.Batch, c *chunk, o BatchOptions, field
 		at := c.ranges[invalid]
 		return damaged(s.log.cached(), s.segment.commits[at.commit].Entry, int(at.line), err)
 	}
-	batchOps.SetColumns(b, columns)
+	b.Columns = columns
 	return nil
 }
 
-// columns yields some fields of all adds. Like [Snapshot.Batches], it goes on after a damaged page.
-func (s *Snapshot) columns(ctx context.Context, fields storedadds.Fields) storedadds.Stream {
+// Columns yields some fields of all adds. Like [Snapshot.Batches], it goes on after a damaged page.
+func (s *Snapshot) Columns(ctx context.Context, fields storedadds.Fields) storedadds.Stream {
 	return func(yield func(*storedadds.Columns, error) bool) {
 		noFacts := &colstats.Layout{Table: &schema.Table{}}
 		request := storedadds.Request{Fields: fields, ToEnd: true}
-		for b, err := range s.batches(ctx, noFacts, BatchOptions{}, request) {
+		for b, err := range s.BatchesWith(ctx, noFacts, BatchOptions{}, request) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if !yield(batchOps.Columns(b), nil) {
+			if !yield(b.Columns, nil) {
 				return
 			}
 		}
@@ -201,9 +201,9 @@ func (s *Snapshot) Removes(ctx context.Context) iter.Seq2[*action.Remove, error]
 	return actions(ctx, s, removeKind)
 }
 
-// briefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
+// BriefRemoves is like Removes, for callers that need only the paths, the times, and the locations of the deletion
 // vectors. The other fields may be unset. It reads fewer columns.
-func (s *Snapshot) briefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
+func (s *Snapshot) BriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
 	kind := removeKind
 	kind.stored = (*Snapshot).storedBriefRemoves
 	return actions(ctx, s, kind)
@@ -225,11 +225,11 @@ func (s *Snapshot) storedAdds(ctx context.Context) iter.Seq2[*action.Add, error]
 }
 
 func (s *Snapshot) storedRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(replayOps.ParsedRemoves(s.checkpoint.Checkpoint, ctx, s.seen()))
+	return withOwnErrors(s.checkpoint.Checkpoint.ParsedRemoves(ctx, s.seen()))
 }
 
 func (s *Snapshot) storedBriefRemoves(ctx context.Context) iter.Seq2[*action.Remove, error] {
-	return withOwnErrors(replayOps.BriefRemoves(s.checkpoint.Checkpoint, ctx, s.seen()))
+	return withOwnErrors(s.checkpoint.Checkpoint.BriefRemoves(ctx, s.seen()))
 }
 
 // withOwnErrors makes the errors of a checkpoint name this package.
@@ -278,7 +278,7 @@ func storedActions[A action.Action](s *Snapshot, lines iter.Seq2[[]byte, error])
 			}
 			a, err := parse[A](text)
 			if err != nil {
-				replayOps.Forget(s.checkpoint.Checkpoint)
+				s.checkpoint.Checkpoint.Forget()
 				yield(none, corrupt(s.segment.checkpoint.names[0], 0, err))
 				return
 			}

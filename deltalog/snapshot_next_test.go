@@ -143,7 +143,7 @@ func TestNextIsTheNewestSnapshot(t *testing.T) {
 			if diff := cmp.Diff(describeSnapshot(t, want), got.text); diff != "" {
 				t.Fatalf("seed %d, from version %d to %d (-fresh +next):\n%s", seed, from.Version, want.Version, diff)
 			}
-			if got.NewestAt().IsZero() {
+			if got.Head().NewestAt.IsZero() {
 				t.Error("the time at which the version was the newest is unknown")
 			}
 		}

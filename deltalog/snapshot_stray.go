@@ -44,18 +44,18 @@ func (s *Snapshot) checkStrayRemoves(ctx context.Context, version int64) error {
 	return cmp.Or(stray, err)
 }
 
-// strayView returns the removes after the checkpoint that may have missed a file.
-func (s *Snapshot) strayView() strays.View {
+// StrayView returns the removes after the checkpoint that may have missed a file.
+func (s *Snapshot) StrayView() strays.View {
 	if s.replay == nil { // a caller has filled in the snapshot
 		return strays.View{}
 	}
 	return s.replay.strays.View(strays.Range{First: s.segment.checkpoint.version + 1, Last: s.Version})
 }
 
-// remover returns the version of a remove that has missed a file of the snapshot, so that the next checkpoint may lack
+// Remover returns the version of a remove that has missed a file of the snapshot, so that the next checkpoint may lack
 // the file. It makes no request.
-func (s *Snapshot) remover(path, vector []byte) (version int64, found bool) {
-	view := s.strayView()
+func (s *Snapshot) Remover(path, vector []byte) (version int64, found bool) {
+	view := s.StrayView()
 	if view.IsEmpty() && bytes.IndexByte(path, '%') < 0 { // nearly all files
 		return 0, false
 	}
@@ -97,15 +97,15 @@ func (s *Snapshot) eachFile(ctx context.Context, visit func(path, vector []byte)
 	})
 }
 
-// lookUpStrays returns those wanted data files that the snapshot has. Each has the version of the remove that has
+// LookUpStrays returns those wanted data files that the snapshot has. Each has the version of the remove that has
 // missed it, or else -1. From then on, the log's users need no lookup for any other remove up to the snapshot.
-func (s *Snapshot) lookUpStrays(ctx context.Context, wanted map[uint64]bool) (map[uint64]int64, error) {
-	view := s.strayView()
+func (s *Snapshot) LookUpStrays(ctx context.Context, wanted map[uint64]bool) (map[uint64]int64, error) {
+	view := s.StrayView()
 	removers := map[uint64]int64{}
 	var missed []uint64
 	err := s.eachFile(ctx, func(path, vector []byte) {
 		data := filehash.DataFile(path)
-		version, isMissed := s.remover(path, vector)
+		version, isMissed := s.Remover(path, vector)
 		if isMissed {
 			missed = append(missed, data)
 		}
@@ -122,11 +122,11 @@ func (s *Snapshot) lookUpStrays(ctx context.Context, wanted map[uint64]bool) (ma
 	return removers, err
 }
 
-// checkKept returns an error if a checkpoint of the snapshot would keep a file that Trino is about to drop. Trino
+// CheckKept returns an error if a checkpoint of the snapshot would keep a file that Trino is about to drop. Trino
 // writes a checkpoint right after an OPTIMIZE. Readers would prefer a later one, which has the file's rows twice.
 //
 // It makes no request unless files have deletion vectors, and an unknown writer has just optimized the table.
-func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
+func (s *Snapshot) CheckKept(ctx context.Context, now time.Time) error {
 	awaited := map[int64]bool{} // the versions whose checkpoints may still come
 	for i, w := range s.replay.writers {
 		c := s.segment.commits[i]
@@ -138,13 +138,13 @@ func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
 	if len(awaited) == 0 || !s.mayHaveVectors() {
 		return nil
 	}
-	view := s.strayView()
+	view := s.StrayView()
 	var refusal error
 	err := s.eachFile(ctx, func(path, vector []byte) {
 		if len(vector) == 0 || refusal != nil {
 			return
 		}
-		version, isMissed := s.remover(path, vector)
+		version, isMissed := s.Remover(path, vector)
 		// Trino's checkpoint keeps a file whose remove has another spelling.
 		_, isRespelled := view.Remover(strays.FileOf(path, nil))
 		if isMissed && !isRespelled && awaited[version] {
@@ -158,5 +158,5 @@ func (s *Snapshot) checkKept(ctx context.Context, now time.Time) error {
 
 // mayHaveVectors reports whether a file of the snapshot may have a deletion vector. It makes no request.
 func (s *Snapshot) mayHaveVectors() bool {
-	return s.replay.hasVectors || s.checkpoint != nil && replayOps.HasVectors(s.checkpoint.Checkpoint)
+	return s.replay.hasVectors || s.checkpoint != nil && s.checkpoint.Checkpoint.MayHaveVectors()
 }

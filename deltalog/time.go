@@ -38,8 +38,8 @@ func (l *Log) infoAndEntry(ctx context.Context, c CommitFile) (*action.CommitInf
 	return info, opened.entry, err
 }
 
-// largeInfo is like infoAndEntry for a large commit that no listing has shown. A damaged one has no commitInfo.
-func (l *Log) largeInfo(ctx context.Context, version int64) (*action.CommitInfo, logstore.Entry, error) {
+// LargeInfo is like infoAndEntry for a large commit that no listing has shown. A damaged one has no commitInfo.
+func (l *Log) LargeInfo(ctx context.Context, version int64) (*action.CommitInfo, logstore.Entry, error) {
 	file := CommitFile{version, logstore.Entry{Name: CommitName(version), Size: smallCommit + 1}}
 	info, entry, err := l.infoAndEntry(caching.Bypass(ctx), file)
 	if unreadable(err) {

@@ -482,10 +482,10 @@ func (l *Local) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
-// removeEmptyDir removes an empty directory from the [Local] that s is or wraps, and reports whether it did. It never
+// RemoveEmptyDir removes an empty directory from the [Local] that s is or wraps, and reports whether it did. It never
 // removes a file or a link. It doesn't call a wrapper's Delete, which is for files: one that moves them to a trash
 // would move a directory with all its contents.
-func removeEmptyDir(ctx context.Context, s Store, dir string) (removed bool) {
+func RemoveEmptyDir(ctx context.Context, s Store, dir string) (removed bool) {
 	l, ok := find[*Local](s)
 	if !ok {
 		return false

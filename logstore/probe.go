@@ -20,11 +20,11 @@ var ErrNotExclusive = errors.New(
 //
 // The store passes even if the deletion fails, because commits don't depend on deletions. The file then stays until a
 // cleanup of the log deletes it.
-func Probe(ctx context.Context, s Store, dir string) error { return probeThen(ctx, s, dir, func() {}) }
+func Probe(ctx context.Context, s Store, dir string) error { return ProbeThen(ctx, s, dir, func() {}) }
 
-// probeThen is like [Probe]. If the store passes, probeThen calls then while the file is being deleted, which saves a
+// ProbeThen is like [Probe]. If the store passes, ProbeThen calls then while the file is being deleted, which saves a
 // round trip.
-func probeThen(ctx context.Context, s Store, dir string, then func()) error {
+func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
 	name := fmt.Sprintf("%s/.probe-of-put-if-absent-%016x.tmp", dir, rand.Uint64())
 	err := probe(ctx, s, name)
 	var deleting sync.WaitGroup

@@ -86,7 +86,7 @@ func Checkpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions) (*W
 // writeCheckpoint is [Checkpoint]. With mustChecksum, the version gets a checksum file even if that takes a count of
 // the table's files.
 func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions, mustChecksum bool) (*Written, error) {
-	if !o.VerifySidecars && !logOps.State(log).Damaged.Load() {
+	if !o.VerifySidecars && !log.SharedState().Damaged.Load() {
 		if done, err := attemptCheckpoint(ctx, log, o, mustChecksum); !errors.Is(err, errAskStore) {
 			return done, err
 		}
@@ -95,7 +95,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 }
 
 // cachedStore returns the store through which a log reads its checkpoints.
-func cachedStore(log *deltalog.Log) logstore.Store { return logOps.State(log).Cached(log.Guarded()) }
+func cachedStore(log *deltalog.Log) logstore.Store { return log.SharedState().Cached(log.Guarded()) }
 
 // errAskStore stops a checkpoint that would verify or correct the log by what a disk cache holds.
 var errAskStore = errors.New("the cached log is in doubt")
@@ -127,15 +127,15 @@ func attemptCheckpoint(
 	if done.Existed {
 		return done, mendHint(ctx, log, s, &done.Findings)
 	}
-	if err := removalOps.CheckKept(s, ctx, clock(o.Now)); err != nil {
+	if err := s.CheckKept(ctx, clock(o.Now)); err != nil {
 		return nil, errtext.Errorf("maintenance: no checkpoint: %w", err)
 	}
-	damaged := logOps.State(log).Damaged.Swap(false)
+	damaged := log.SharedState().Damaged.Swap(false)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
 	form.V2 = upkeep.IsV2(s.Metadata) && slices.Contains(s.Protocol.ReaderFeatures, "v2Checkpoint")
 	form.VerifySidecars = damaged || o.VerifySidecars
 	form.TombstonesSince = tombstonesSince(clock(o.Now), s.Metadata)
-	endWriting := logOps.State(log).Ledger.Writing(s.Version)
+	endWriting := log.SharedState().Ledger.Writing(s.Version)
 	w, err := writeVerified(ctx, log, s, form, &done.Findings)
 	if form.V2 && refusal.Is(err) { // every table may have classic checkpoints, which need no folder of sidecars
 		done.warnRefused("the checkpoint is a classic one instead of V2", err)
@@ -144,7 +144,7 @@ func attemptCheckpoint(
 	}
 	endWriting(err == nil)
 	if err != nil && damaged { // the next checkpoint has to look for it
-		logOps.State(log).Damaged.Store(true)
+		log.SharedState().Damaged.Store(true)
 	}
 	if errors.Is(err, logstore.ErrExists) { // another process was faster
 		done.Existed = true
@@ -156,7 +156,7 @@ func attemptCheckpoint(
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
 	}
-	logOps.State(log).Strays.SeeOwnCheckpoint(s.Version)
+	log.SharedState().Strays.SeeOwnCheckpoint(s.Version)
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
 	done.Corrected = w.Mismatch != nil && w.Mismatch.CheckpointWrong
 	done.note(w.Verification)
@@ -168,8 +168,8 @@ func attemptCheckpoint(
 		done.warn("version %d has %d files, but the adds and removes of its commits leave %d. A remove names a file "+
 			"that the table lacks. If its path is damaged, deleted rows are back: restore that commit from a backup, "+
 			"and move the checkpoint of this version out of the log", s.Version, done.Files, w.Head.Size.Files)
-		snapshotOps.Forget(s) // the damage may be that of a response
-		return done, nil      // a checksum file would confirm the count
+		s.Forget()       // the damage may be that of a response
+		return done, nil // a checksum file would confirm the count
 	}
 	if o.NoChecksum && w.Mismatch == nil {
 		return done, nil
@@ -245,7 +245,7 @@ func writeVerified(
 		if !errors.Is(err, errDisputed) {
 			return err
 		}
-		return snapshotOps.WithCorrection(s, ctx, w.Mismatch, func(s *deltalog.Snapshot) (err error) {
+		return s.WithCorrection(ctx, w.Mismatch, func(s *deltalog.Snapshot) (err error) {
 			if w.Head, err = countedHead(ctx, s); err != nil {
 				return err
 			}
@@ -303,7 +303,7 @@ func writeIfAbsent(
 	state.Check = check
 	o.IfAbsent = true
 	confirm := func() error { return stillThere(ctx, log, s.Head()) }
-	return writeOps.Confirmed(ctx, cachedStore(log), state, o, confirm)
+	return checkpoint.WriteConfirmed(ctx, cachedStore(log), state, o, confirm)
 }
 
 // addClassic gives a version that has only V2 checkpoints a classic one, too. Old readers ignore V2 checkpoints.
@@ -362,7 +362,7 @@ func stillThere(ctx context.Context, log *deltalog.Log, head *deltalog.Head) err
 			break
 		}
 	}
-	if _, continued, err := tailOps.Following(log, ctx, head); err != nil || continued { // compares the contents
+	if _, continued, err := log.Following(ctx, head); err != nil || continued { // compares the contents
 		return err
 	}
 	return fmt.Errorf("%s was deleted or replaced in the meantime", commit.Name)

@@ -25,7 +25,7 @@ func directoriesOf(files []logstore.Entry) directories {
 // partition's directory contains its value, which must not outlast the rows.
 func (dirs directories) removeEmpty(ctx context.Context, store logstore.Store) {
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
-		for dir != "." && storeOps.RemoveEmptyDir(ctx, store, dir) {
+		for dir != "." && logstore.RemoveEmptyDir(ctx, store, dir) {
 			dir = path.Dir(dir)
 		}
 	}

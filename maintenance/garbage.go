@@ -149,7 +149,7 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 			return err
 		}
 		g.found.note(v)
-		return snapshotOps.WithCorrection(s, ctx, v.Mismatch, func(right *deltalog.Snapshot) error {
+		return s.WithCorrection(ctx, v.Mismatch, func(right *deltalog.Snapshot) error {
 			if right != s {
 				if err := g.keepFiles(ctx, right); err != nil {
 					return err
@@ -163,7 +163,7 @@ func (g *garbage) keepSnapshot(ctx context.Context, s *deltalog.Snapshot) error 
 // keepFiles keeps the files of a version. Those of the newest one are expected in the table's folder.
 func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
 	// With the sizes, verifying the checkpoint needs no pass of its own.
-	for files, err := range snapshotOps.Columns(s, ctx, storedadds.Identity|storedadds.Size) {
+	for files, err := range s.Columns(ctx, storedadds.Identity|storedadds.Size) {
 		if err == nil {
 			err = g.needed.addFiles(files)
 		}
@@ -182,7 +182,7 @@ func (g *garbage) keepFiles(ctx context.Context, s *deltalog.Snapshot) error {
 
 // noteTombstones keeps the files that a version has removed since the cutoff.
 func (g *garbage) noteTombstones(ctx context.Context, s *deltalog.Snapshot) error {
-	for r, err := range snapshotOps.BriefRemoves(s, ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return err
 		}
@@ -388,7 +388,7 @@ func (g *garbage) catchUp(ctx context.Context) error {
 	if err := g.log.CheckNotReplaced(ctx, g.head); err != nil {
 		return err
 	}
-	newer, err := tailOps.TrustedSince(g.log, ctx, g.head.Version)
+	newer, err := g.log.TrustedSince(ctx, g.head.Version)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ var errStaleHint = errors.New("the log isn't cleaned, because other engines foll
 
 // mendHint replaces a _last_checkpoint that is damaged, or that doesn't name the files of a complete checkpoint.
 func mendHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, found *Findings) error {
-	switch err := hintOps.Mend(ctx, log.Guarded(), s.Protocol); {
+	switch err := checkpoint.MendHint(ctx, log.Guarded(), s.Protocol); {
 	case err == nil:
 	case refusal.Is(asRefusal(err)):
 		found.warnRefused("the version has a checkpoint, but _last_checkpoint may be wrong", err)

@@ -161,7 +161,7 @@ func visitCheckpoint(ctx context.Context, store logstore.Store, names []string, 
 		return err
 	}
 	defer c.Close() // only read: nothing is lost when closing fails
-	for files, err := range replayOps.Columns(c, ctx, nil, storedadds.Identity) {
+	for files, err := range c.Columns(ctx, nil, storedadds.Identity) {
 		if err != nil {
 			return err
 		}

@@ -44,7 +44,7 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
-	label := &logOps.State(log).Label
+	label := &log.SharedState().Label
 	logger := func() *slog.Logger { return labels.Logger(s.Logger, label.Name(), m) } // few calls need it
 	s.outlook.Begin(clock(o.Now))
 	err = s.schedule.Run(ctx, log, m, version, clock(o.Now), func(last upkeep.Last) (err error) {

@@ -64,7 +64,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)
 	}
-	ctx, end := labels.Begin(ctx, labels.Cleanup, logOps.State(log).Label.Name(), head.Metadata)
+	ctx, end := labels.Begin(ctx, labels.Cleanup, log.SharedState().Label.Name(), head.Metadata)
 	defer end()
 	if o.Logger != nil {
 		o.Logger = labels.Logger(o.Logger, labels.Name(ctx), head.Metadata)

@@ -125,7 +125,7 @@ func (r *round) spareChecksums(
 			files = append(files, sums[0].Entry)
 		}
 		for i := len(files) - 1; i > 0; i-- {
-			valid, err := logOps.CanVerifyBy(r.log, ctx, files[i])
+			valid, err := r.log.CanVerifyBy(ctx, files[i])
 			if err != nil {
 				return nil, err
 			}

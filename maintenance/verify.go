@@ -40,7 +40,7 @@ func inspect(
 	}
 	switch {
 	case errors.Is(err, checkpoint.ErrCorrupt), errors.Is(err, action.ErrCorrupt):
-		logOps.State(log).Damaged.Store(true) // the newest checkpoint may share the damaged sidecar
+		log.SharedState().Damaged.Store(true) // the newest checkpoint may share the damaged sidecar
 		found.warn("%s is damaged, so no deletion relies on it: %s. Run `deltaskip doctor` to check the newest "+
 			"checkpoint", names[0], errtext.Cause(err))
 		return inspection{}, nil
@@ -83,7 +83,7 @@ func readCheckpoint(
 		return checkActions(ctx, c, names[0])
 	}
 	var totals storedadds.Totals
-	for files, err := range replayOps.Columns(c, ctx, nil, storedadds.Identity|storedadds.Size) {
+	for files, err := range c.Columns(ctx, nil, storedadds.Identity|storedadds.Size) {
 		if err == nil {
 			err = needed.addFiles(files)
 		}
@@ -98,7 +98,7 @@ func readCheckpoint(
 // checkActions is readCheckpoint for a checkpoint that is to replace other files.
 func checkActions(ctx context.Context, c *checkpoint.Checkpoint, name string) (*deltalog.Head, error) {
 	content := &deltalog.Head{Size: &deltalog.Size{}}
-	for line, err := range checkpointOps.CheckedLiveActions(c, ctx) {
+	for line, err := range c.CheckedLiveActions(ctx) {
 		var a action.Action
 		if err == nil {
 			a, err = action.Parse(line)

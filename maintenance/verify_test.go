@@ -373,7 +373,7 @@ func TestCleanUpReportsDamage(t *testing.T) {
 	if err != nil || !strings.Contains(fmt.Sprint(found.Warning), "is damaged") {
 		t.Errorf("warning %v, error %v", found.Warning, err)
 	}
-	if !logOps.State(table.log).Damaged.Swap(false) {
+	if !table.log.SharedState().Damaged.Swap(false) {
 		t.Error("the next checkpoint won't look for the damage")
 	}
 }
@@ -385,9 +385,9 @@ func TestFailedCheckpointRemembersDamage(t *testing.T) {
 		}
 		return nil
 	})
-	logOps.State(table.log).Damaged.Store(true)
+	table.log.SharedState().Damaged.Store(true)
 	err := irreversibleSteps["checkpoint"].run(t.Context(), table)
-	if err == nil || !logOps.State(table.log).Damaged.Swap(false) {
+	if err == nil || !table.log.SharedState().Damaged.Swap(false) {
 		t.Errorf("the damage is forgotten after the error %v", err)
 	}
 }

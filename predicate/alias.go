@@ -60,9 +60,9 @@ func hasName(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
 }
 
-// withoutAlias returns a text that means without an alias what sql means with it. Only names change. The text of a
+// WithoutAlias returns a text that means without an alias what sql means with it. Only names change. The text of a
 // bound expression can't serve for this, because binding inserts calls that have no syntax.
-func withoutAlias(sql, alias string, t *schema.Table) (string, error) {
+func WithoutAlias(sql, alias string, t *schema.Table) (string, error) {
 	var names writtenNames
 	if _, err := parse(sql, ParseOptions{}, parameters{}, &names); err != nil {
 		return "", err

@@ -21,7 +21,7 @@ func TestWithoutAlias(t *testing.T) {
 		{"t", "transform(t.arr, i -> struct(i))[0].i = i", "transform(arr, i -> struct(i))[0].i = i"},
 		{"st", "st.i = st.x AND st.st.x = 1", "i = st.x AND st.x = 1"},
 	} {
-		if got, err := withoutAlias(tt.sql, tt.alias, testTable(t)); err != nil || got != tt.want {
+		if got, err := WithoutAlias(tt.sql, tt.alias, testTable(t)); err != nil || got != tt.want {
 			t.Errorf("%s: got %s, %v; want %s", tt.sql, got, err, tt.want)
 		}
 	}
@@ -80,7 +80,7 @@ func TestNoParameterCapturesAColumn(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		alias := rapid.SampledFrom([]string{"t", "st", "l"}).Draw(r, "alias")
 		text := drawAliased(r, alias)
-		rewritten, err := withoutAlias(text.aliased, alias, table)
+		rewritten, err := WithoutAlias(text.aliased, alias, table)
 		if err != nil {
 			r.Fatal(err)
 		}

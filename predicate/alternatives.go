@@ -84,10 +84,10 @@ func Gather(reads []*Predicate) *Alternatives {
 	return a
 }
 
-// gatherBoxes returns the groups for bound conjunctions of comparisons with constants, in no particular order. Unlike
+// GatherBoxes returns the groups for bound conjunctions of comparisons with constants, in no particular order. Unlike
 // [Gather], it takes any left side, which must be the same pointer wherever it occurs, so a group may raise errors
 // that its members don't. A conjunction may begin with a bound [Batch].
-func gatherBoxes(boxes []Expr, t *schema.Table, env Env) []Group {
+func GatherBoxes(boxes []Expr, t *schema.Table, env Env) []Group {
 	g := gatherer{table: t, env: env, bound: true, functions: map[Expr]int{}}
 	g.addAll(boxes)
 	a := &Alternatives{filters: make([]*Filter, len(boxes))}

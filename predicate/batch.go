@@ -52,9 +52,9 @@ func newBatch(operands []Expr, terms []term) *Batch {
 	})}
 }
 
-// equalToKeys returns a batch that is TRUE if top-level columns have the values of some row. The index has a term for
+// EqualToKeys returns a batch that is TRUE if top-level columns have the values of some row. The index has a term for
 // each column, whose values have the column's type.
-func equalToKeys(columns []*schema.Column, keys *boxes.Index) Expr {
+func EqualToKeys(columns []*schema.Column, keys *boxes.Index) Expr {
 	var all Batch
 	for i, c := range columns {
 		all.add(Col(c.Field.Name), term{op: EQ, typ: c.Type, values: keys.Terms[i].Values})

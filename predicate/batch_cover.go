@@ -129,14 +129,14 @@ func (e *Batch) writtenOut() Expr {
 		return e.terms[0].list(e.operands[0])
 	}
 	var rows []Expr
-	for _, comparisons := range e.comparisons(e.rows()) {
+	for _, comparisons := range e.Comparisons(e.rows()) {
 		rows = append(rows, AllOf(comparisons...))
 	}
 	return AnyOf(rows...)
 }
 
-// comparisons returns the comparisons of each row without a NULL, or nil if the batch has more than maxRows rows.
-func (e *Batch) comparisons(maxRows int) (rows [][]Expr) {
+// Comparisons returns the comparisons of each row without a NULL, or nil if the batch has more than maxRows rows.
+func (e *Batch) Comparisons(maxRows int) (rows [][]Expr) {
 	if e.rows() > maxRows {
 		return nil
 	}

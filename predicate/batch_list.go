@@ -18,9 +18,9 @@ func newList(x Expr, t schema.Type, values *boxes.Builder) *Batch {
 	return list
 }
 
-// members returns the constants of the IN list that a bound batch stands for, in the type of its only child. It leaves
+// Members returns the constants of the IN list that a bound batch stands for, in the type of its only child. It leaves
 // out values that the type doesn't have, and returns nil for other batches.
-func (e *Batch) members() (members []Expr) {
+func (e *Batch) Members() (members []Expr) {
 	if !e.isList {
 		return nil
 	}

@@ -191,7 +191,7 @@ func (g *gatherer) addList(in *In) bool {
 	return true
 }
 
-// addBatch adds the terms of the batch with which a box begins: see [gatherBoxes].
+// addBatch adds the terms of the batch with which a box begins: see [GatherBoxes].
 func (g *gatherer) addBatch(e Expr) bool {
 	batch, ok := e.(*Batch)
 	if !ok || g.functions == nil || len(g.terms) > 0 {

@@ -191,6 +191,9 @@ func (b *JSONBuilder) addRow(size int, line []byte, add func() *rowbuild.Fault) 
 	return e
 }
 
+// Rows returns the builder of the columns, which the command deltaskip adjusts to its input.
+func (b *JSONBuilder) Rows() *rowbuild.Builder { return b.rows }
+
 // Len returns the number of rows since the last batch.
 func (b *JSONBuilder) Len() int { return b.rows.Root.Len }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// replacingBatch is like [BatchFor], for a slice of rows that replace others. If values become structs by way of JSON,
+// ReplacingBatch is like [BatchFor], for a slice of rows that replace others. If values become structs by way of JSON,
 // the batch lacks the fields that none of them has. So an upsert or an update can refuse to erase these fields.
-func replacingBatch(rows any, table *arrow.Schema) (arrow.RecordBatch, error) {
+func ReplacingBatch(rows any, table *arrow.Schema) (arrow.RecordBatch, error) {
 	return withWriter(reflect.ValueOf(rows), table, (*rowWriter).narrowBatch)
 }
 

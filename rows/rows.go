@@ -162,7 +162,7 @@ func (m *Matcher) First(ctx context.Context, f *File) (hit Hit, found bool, err 
 // All iterates over the hits. Iteration stops at the first error; there may be more hits after it.
 func (m *Matcher) All(ctx context.Context, f *File) iter.Seq2[Hit, error] {
 	return func(yield func(Hit, error) bool) {
-		_, err := m.eachHit(ctx, f, func(h Hit) error {
+		_, err := m.EachHit(ctx, f, func(h Hit) error {
 			if !yield(h, nil) {
 				return errStopped
 			}
@@ -233,8 +233,8 @@ func (s *scan) putBuffers() {
 	}
 }
 
-// eachHit calls found for each hit, until it returns an error. It returns the number of physical rows in the file.
-func (m *Matcher) eachHit(ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error) {
+// EachHit calls found for each hit, until it returns an error. It returns the number of physical rows in the file.
+func (m *Matcher) EachHit(ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error) {
 	var stopped error
 	emit := func(h Hit) bool {
 		stopped = found(h)

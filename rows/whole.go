@@ -11,9 +11,9 @@ import (
 
 // These functions prove that a whole file matches. The matcher must have one read, and a program with verdicts.
 
-// matchesHulls reports whether partition values and hulls prove that all rows of a file match. Without hulls, the
+// MatchesHulls reports whether partition values and hulls prove that all rows of a file match. Without hulls, the
 // answer holds whatever the file contains.
-func (m *Matcher) matchesHulls(partitionValues map[string]*string, hulls datacolumn.Hulls) (all bool, err error) {
+func (m *Matcher) MatchesHulls(partitionValues map[string]*string, hulls datacolumn.Hulls) (all bool, err error) {
 	s := m.newScan(&File{PartitionValues: partitionValues})
 	defer s.putBuffers()
 	leaves := func(column int) colstats.RawDemand {
@@ -29,8 +29,8 @@ func (m *Matcher) matchesHulls(partitionValues map[string]*string, hulls datacol
 	return all, err
 }
 
-// matchesByFooter reports whether the file's own statistics prove that the read is TRUE for all wanted rows.
-func (m *Matcher) matchesByFooter(ctx context.Context, f *File) (all bool, err error) {
+// MatchesByFooter reports whether the file's own statistics prove that the read is TRUE for all wanted rows.
+func (m *Matcher) MatchesByFooter(ctx context.Context, f *File) (all bool, err error) {
 	s := m.newScan(f)
 	defer s.putBuffers()
 	err = leaf.Guard(func() error {
@@ -49,12 +49,12 @@ func unproven(seen datacolumn.Hulls) zoneFilter {
 	return func(s *scan, z zones) (datacolumn.RowSet, error) { return s.mayNotMatch(z.n, s.leavesOf(z), seen) }
 }
 
-// matchesAll reports whether the read is TRUE for all live rows, and how many physical rows the file has. It decodes
+// MatchesAll reports whether the read is TRUE for all live rows, and how many physical rows the file has. It decodes
 // only the rows that the file's own statistics leave open. A row that can't be evaluated doesn't match, so an error
 // means that the file couldn't be read.
 //
 // If all rows match, seen then covers them all, because each was either decoded, or is in a zone that matches.
-func (m *Matcher) matchesAll(
+func (m *Matcher) MatchesAll(
 	ctx context.Context, f *File, seen datacolumn.Hulls,
 ) (all bool, fileRows int64, err error) {
 	fileRows, err = m.scan(ctx, f, unproven(seen), func(s *scan, b *block) error {

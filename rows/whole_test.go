@@ -89,12 +89,12 @@ func TestHullsProveOnlyWhatTheRowsShow(t *testing.T) {
 		}
 		for first, m := range matchers {
 			seen := datacolumn.Hulls{}
-			all, _, err := m.matchesAll(t.Context(), file, seen)
+			all, _, err := m.MatchesAll(t.Context(), file, seen)
 			if err != nil || all != allMatch[first] {
 				t.Fatalf("%s: all=%t: %v", predicates[first], all, err)
 			}
 			for second := 0; all && second < len(matchers); second++ {
-				follows, err := matchers[second].matchesHulls(nil, seen)
+				follows, err := matchers[second].MatchesHulls(nil, seen)
 				if err != nil || follows && !allMatch[second] {
 					t.Fatalf("the hulls of %s prove %s: %v", predicates[first], predicates[second], err)
 				}

@@ -103,7 +103,7 @@ func BenchmarkEval(b *testing.B) {
 							bytes += f.Lower.Data().Buffers()[len(f.Lower.Data().Buffers())-1].Len() * 2
 						}
 					}
-					batches = append(batches, factOps.BatchOf(p.layout, colstats.MaxBatchLen, facts, nil))
+					batches = append(batches, colstats.BatchOfKept(p.layout, colstats.MaxBatchLen, facts, nil))
 				}
 				var r execution
 				may := make([]uint64, chunkWords)

@@ -17,7 +17,7 @@ func batchOfFacts(p *Program, facts map[*schema.Column]*colstats.Facts, n int) *
 	for _, d := range p.layout.Demands {
 		all = append(all, *facts[d.Column])
 	}
-	return factOps.BatchOf(p.layout, n, all, nil)
+	return colstats.BatchOfKept(p.layout, n, all, nil)
 }
 
 // checkEncodings repeats n files in random order, and gives some columns codes. Each copy must get the result of its
@@ -56,7 +56,7 @@ func TestLastEntryOfAColumn(t *testing.T) {
 	for _, n := range []int{1, chunkFiles - 1, chunkFiles, chunkFiles + 1} {
 		entries := slices.Repeat([]fileFacts{boundsOf("l", 0, 0)}, n)
 		entries[n-1] = boundsOf("l", 1, 1)
-		b := factOps.BatchOf(p.layout, 1, []colstats.Facts{*layFacts(testColumn("l"), entries, 0, false)}, nil)
+		b := colstats.BatchOfKept(p.layout, 1, []colstats.Facts{*layFacts(testColumn("l"), entries, 0, false)}, nil)
 		b.Encoded(0).Len = n
 		b.Encoded(0).Codes = []uint16{uint16(n - 1)}
 		if result, err := p.Eval(b, new(Scratch)); err != nil || result.Verdict(0) == None {

@@ -46,7 +46,7 @@ func TestFactsMustFitTheProgram(t *testing.T) {
 			zero := boundsOf(tt.column, 0, 0)
 			facts := layFacts(testColumn(tt.column), []fileFacts{zero, zero}, 0, false)
 			tt.change(facts)
-			result, err := p.Eval(factOps.BatchOf(p.layout, files, []colstats.Facts{*facts}, nil), new(Scratch))
+			result, err := p.Eval(colstats.BatchOfKept(p.layout, files, []colstats.Facts{*facts}, nil), new(Scratch))
 			switch {
 			case errors.As(err, new(*PanicError)), tt.fits != (err == nil):
 				t.Errorf("%s: the error is %v", tt.name, err)

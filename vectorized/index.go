@@ -79,7 +79,7 @@ func (c *compiler) gatherBoxes(alternatives []int32) (groups []predicate.Group, 
 			owners = append(owners, i)
 		}
 	}
-	return boxOps.Gather(all, c.table, *c.envs[0]), owners
+	return predicate.GatherBoxes(all, c.table, *c.envs[0]), owners
 }
 
 // boxesAround returns boxes of which one may be TRUE for each file that a plan node keeps. It returns nil if it knows
@@ -106,7 +106,7 @@ func (c *compiler) boxesAround(id int32) (around []box) {
 			return nil
 		}
 		batch := n.expr.expr.(*predicate.Batch)
-		for _, row := range boxOps.Comparisons(batch, maxBoxes) {
+		for _, row := range batch.Comparisons(maxBoxes) {
 			around = append(around, row)
 		}
 		if around == nil {

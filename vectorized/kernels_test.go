@@ -60,7 +60,7 @@ func (k *harness) check() {
 	facts.Lower = makeArray(k.typ, append(slices.Clone(pad), k.lower...), offset)
 	facts.Upper = makeArray(k.typ, append(slices.Clone(pad), k.upper...), offset)
 	facts.Bounded = slices.Repeat([]uint64{^uint64(0)}, (k.n+63)/64)
-	c := &column{Encoded: factOps.BatchOf(nil, k.n, []colstats.Facts{*facts}, nil).Encoded(0)}
+	c := &column{Encoded: colstats.BatchOfKept(nil, k.n, []colstats.Facts{*facts}, nil).Encoded(0)}
 	lower, upper := c.bounds()
 	all := allBits[:(k.n+63)/64]
 
@@ -178,7 +178,7 @@ func TestEvaluationAllocatesNothing(t *testing.T) {
 				files := slices.Repeat([]fileFacts{{bounded: true, noNull: true, lower: v, upper: v}}, 1000)
 				facts = append(facts, *layFacts(d.Column, files, 0, true))
 			}
-			batch := factOps.BatchOf(p.layout, 1000, facts, nil)
+			batch := colstats.BatchOfKept(p.layout, 1000, facts, nil)
 			dst := make([]uint64, chunkWords)
 			once := func() {
 				if err := r.start(p, batch); err != nil {

@@ -292,7 +292,7 @@ func (w *world) position(c *schema.Column) int {
 // batch returns what a program demands about some files. The files share their entries in partition columns, and in
 // all columns unless they are the whole world.
 func (w *world) batch(p *Program, files []worldFile) *colstats.Batch {
-	b := factOps.BatchOf(p.layout, len(files), make([]colstats.Facts, len(p.layout.Demands)), nil)
+	b := colstats.BatchOfKept(p.layout, len(files), make([]colstats.Facts, len(p.layout.Demands)), nil)
 	for i, demand := range p.layout.Demands {
 		position := w.position(demand.Column)
 		c := w.columns[position]

@@ -254,7 +254,7 @@ func TestEndsOfZones(t *testing.T) {
 	l := testColumn("l")
 	p := mustCompile(t, Options{}, "l = 1")
 	batchOf := func(files ...fileFacts) *colstats.Batch {
-		return factOps.BatchOf(p.layout, len(files), []colstats.Facts{*layFacts(l, files, 0, false)}, nil)
+		return colstats.BatchOfKept(p.layout, len(files), []colstats.Facts{*layFacts(l, files, 0, false)}, nil)
 	}
 	miss := boundsOf("l", 0, 0)
 	for _, at := range []int{0, colstats.ZoneLen - 1, colstats.ZoneLen, n - 2, n - 1} {
@@ -285,7 +285,7 @@ func zonesOfFiles(t *testing.T, p *Program, files ...fileFacts) *colstats.Zones 
 	var batches []*colstats.Batch
 	for file := range slices.Chunk(files, 1) {
 		facts := layFacts(p.layout.Demands[0].Column, file, 0, false)
-		batches = append(batches, factOps.BatchOf(p.layout, 1, []colstats.Facts{*facts}, nil))
+		batches = append(batches, colstats.BatchOfKept(p.layout, 1, []colstats.Facts{*facts}, nil))
 	}
 	zones, err := colstats.NewZoneMap(batches, nil)
 	if err != nil {

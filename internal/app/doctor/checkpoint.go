@@ -28,7 +28,7 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 	}
 	var mismatch *deltalog.Mismatch
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
-		err := snapshotOps.Verified(s, ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
+		err := s.Verified(ctx, func(s *deltalog.Snapshot, m *deltalog.Mismatch) error {
 			mismatch = m
 			return readCheckpoint(ctx, s)
 		})
@@ -66,7 +66,7 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 
 // examineHint looks for the checkpoint that _last_checkpoint names.
 func examineHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (Finding, bool) {
-	fault, _ := hintOps.Fault(ctx, log.Guarded(), s.Protocol) // examineCheckpoint reports a listing that fails
+	fault, _ := checkpoint.HintFault(ctx, log.Guarded(), s.Protocol) // examineCheckpoint reports a listing that fails
 	detail := fmt.Sprintf("_last_checkpoint %s, so other engines may fail to open the table. If the log was copied or "+
 		"restored, check that it has its newest commits. Then run `deltaskip checkpoint`", fault)
 	return Finding{checkpointCheck, Warning, detail}, fault != ""
@@ -187,7 +187,7 @@ func open(ctx context.Context, store logstore.Store, names []string, whole bool)
 	kinds := map[string]bool{}
 	lines := c.Actions(ctx)
 	if whole {
-		lines = checkpointOps.CheckedLiveActions(c, ctx)
+		lines = c.CheckedLiveActions(ctx)
 	}
 	for text, err := range lines {
 		if err != nil {
@@ -211,7 +211,7 @@ func readCheckpoint(ctx context.Context, s *deltalog.Snapshot) error {
 	if err != nil || state.Previous == nil {
 		return err
 	}
-	checked := checkpointOps.CheckedLiveActions(state.Previous, ctx)
+	checked := state.Previous.CheckedLiveActions(ctx)
 	return cmp.Or(readAll(checked), readAll(s.Adds(ctx)), readAll(s.Removes(ctx)))
 }
 

@@ -86,7 +86,7 @@ func unescaped(path string) int {
 // returns a path with a space, if there is one.
 func suspectTombstones(ctx context.Context, s *deltalog.Snapshot) (found map[string][]tombstone, withSpace string) {
 	found = map[string][]tombstone{}
-	for r, err := range snapshotOps.BriefRemoves(s, ctx) {
+	for r, err := range s.BriefRemoves(ctx) {
 		if err != nil {
 			return found, ""
 		}

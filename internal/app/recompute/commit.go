@@ -12,16 +12,9 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/verify"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
-	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/schema"
-)
-
-var (
-	removalOps     = bridge.Of[bridge.Removals[deltalog.Log, deltalog.Snapshot, deltalog.Commit, strays.View]]()
-	tableOps       = bridge.Of[bridge.Alterations[deltaskip.Table, deltaskip.Transaction, deltaskip.Committed]]()
-	transactionOps = bridge.Of[bridge.Transactions[deltaskip.Transaction, ledger.Basis]]()
 )
 
 var errColumnsChanged = errors.New(
@@ -33,7 +26,7 @@ var errColumnsChanged = errors.New(
 func (r *repair) commit(ctx context.Context) error {
 	for len(r.batch.files) > 0 {
 		before := r.result.Commits
-		if err := tableOps.OnNewest(r.table, ctx, r.attempt); err != nil {
+		if err := private.Of(r.table).OnNewest(ctx, r.attempt); err != nil {
 			return err
 		}
 		if r.Committed != nil && r.result.Commits > before {
@@ -57,8 +50,8 @@ func (r *repair) attempt(ctx context.Context, txn *deltaskip.Transaction) error 
 	parameters := map[string]string{"predicate": operation.List(r.Predicates...)}
 	txn.CommitInfo = operation.Info("COMPUTE STATS", parameters, nil)
 	operation.PreservesRowIDs(txn.CommitInfo, txn.Metadata)
-	transactionOps.YieldFiles(txn)
-	committed, adds, err := tableOps.CommitAgain(r.table, ctx, txn, adds)
+	txn.YieldFiles()
+	committed, adds, err := private.Of(r.table).CommitAgain(ctx, txn, adds)
 	// Another writer may have logged an add that breaks a rule, such as one that needs a missing table feature.
 	if refusal, ok := errors.AsType[*conflict.TransactionError](err); ok && r.batch.has(refusal.Path) {
 		r.refuse(refusal.Path, errors.New(refusal.Reason))
@@ -133,7 +126,7 @@ func (r *repair) addsAt(ctx context.Context, version int64) ([]*action.Add, erro
 
 // strayRefusal returns an error if a remove has missed a file of a snapshot.
 func strayRefusal(s *deltalog.Snapshot, add *action.Add) error {
-	if version, found := removalOps.Remover(s, []byte(add.Path), []byte(add.DeletionVector.UniqueID())); found {
+	if version, found := s.Remover([]byte(add.Path), []byte(add.DeletionVector.UniqueID())); found {
 		return &strays.Error{Version: version}
 	}
 	return nil

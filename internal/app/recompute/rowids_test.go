@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
+	"github.com/deltaskip/deltaskip/internal/table/private"
 )
 
 func TestCountIsCorrectedUnlessRowIDsOverlap(t *testing.T) {
@@ -100,7 +101,7 @@ func TestFileThatGetsRowIDsMeanwhileIsLeft(t *testing.T) {
 			f.check(err)
 			txn.CommitInfo = operation.Info("ROW TRACKING BACKFILL", nil, nil)
 			unnumbered := slices.DeleteFunc(f.adds(), func(a *action.Add) bool { return a.BaseRowID != nil })
-			_, _, err = tableOps.CommitAgain(table, t.Context(), txn, unnumbered)
+			_, _, err = private.Of(table).CommitAgain(t.Context(), txn, unnumbered)
 			f.check(err)
 		})
 		if err != nil || result.Repaired != 0 || result.Left != 1 {

@@ -11,9 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -86,9 +84,6 @@ func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error
 	return keys.result()
 }
 
-// rowsOf returns the builder inside one of package records.
-var rowsOf = bridge.Of[func(*records.JSONBuilder) *rowbuild.Builder]()
-
 // newJSONBuilder is like [records.NewJSONBuilder]. Batches lack the columns that their lines leave to folders.
 func (o *Options) newJSONBuilder(
 	s *arrow.Schema, options records.JSONOptions, folders []FolderValue,
@@ -97,7 +92,7 @@ func (o *Options) newJSONBuilder(
 	if err != nil {
 		return nil, err
 	}
-	rows := rowsOf(b)
+	rows := b.Rows()
 	for _, c := range rows.Root.Children {
 		c.IsFlag = o.isFlag(c.Field)
 		if hasFolder(folders, c.Field.Name) {

@@ -12,16 +12,14 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/statsname"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
-
-var statisticsOps = bridge.Of[bridge.Statistics[datafile.Table, schema.Column, arrow.Array]]()
 
 // A Visitor gets a file, and the statistics that it should have. These are empty if the file needs no new ones, or
 // can't be read. Pass them to [ForAdd] before they are logged.
@@ -65,10 +63,10 @@ func (v *verifier) statisticsOf(count int64, rows summaries, kept []loggedColumn
 			foreign[l.column] = l
 		}
 	}
-	return statisticsOps.Text(v.writer, count, more, func(written *schema.Column) bridge.Summary[arrow.Array] {
+	return v.writer.StatisticsText(count, more, func(written *schema.Column) datacolumn.Summary {
 		c, _ := v.table.Lookup(written.Path...) // the writer has parsed the same schema
 		s := rows[c]
-		summary := bridge.Summary[arrow.Array]{Nulls: s.nulls}
+		summary := datacolumn.Summary{Nulls: s.nulls}
 		if l, ok := foreign[c]; ok {
 			summary.Lower, summary.Upper = l.trueBounds(s)
 		} else if statsname.ExpectsBounds(c) {

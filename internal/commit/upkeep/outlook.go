@@ -38,7 +38,7 @@ func (o *Outlook) MentionLarge(logger *slog.Logger, last Last, m *action.Metadat
 
 // MentionWaits warns once if writers have to wait for the checkpoint that is beginning.
 func MentionWaits(logger *slog.Logger, log *deltalog.Log) {
-	logOps.State(log).Backlog.OnWait(func(reason string) { logger.Warn("deltaskip: " + reason) })
+	log.SharedState().Backlog.OnWait(func(reason string) { logger.Warn("deltaskip: " + reason) })
 }
 
 // Begin notes that the table is being written. Only the first call counts. The first checkpoint may come minutes later.

@@ -129,7 +129,7 @@ func (l Last) Due(ctx context.Context, log *deltalog.Log, m *action.Metadata, ve
 
 // hintIsWrong reports whether _last_checkpoint is known to be wrong. The next checkpoint then replaces it.
 func hintIsWrong(ctx context.Context, log *deltalog.Log) bool {
-	fault, _ := hintOps.Fault(ctx, log.Guarded(), nil) // after an error, a later version asks again
+	fault, _ := checkpoint.HintFault(ctx, log.Guarded(), nil) // after an error, a later version asks again
 	return fault != ""
 }
 

@@ -54,7 +54,7 @@ func (s *Schedule) Run(
 	if interval, _ := Interval(m); version%interval != 0 { // most versions cost no request
 		return nil
 	}
-	meter := &logOps.State(log).Backlog
+	meter := &log.SharedState().Backlog
 	s.weighTail(ctx, log, version)
 	reached, idle := s.idle(meter)
 	if !idle {

@@ -152,7 +152,7 @@ func (l *lister) packed(batch *predicate.Batch) []region {
 	if l.position(x) < 0 {
 		return l.unknown()
 	}
-	members := boxOps.Members(batch)
+	members := batch.Members()
 	if members == nil {
 		return l.unknown()
 	}

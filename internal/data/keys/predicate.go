@@ -29,7 +29,7 @@ func (s *Set) Predicate() predicate.Expr {
 		return predicate.Lit(false)
 	}
 	if s.Len() > maxListed {
-		return sortedOps.Equal(s.columns, s.sortedIndex())
+		return predicate.EqualToKeys(s.columns, s.sortedIndex())
 	}
 	var anyGroup []predicate.Expr
 	for _, group := range s.groups() {

@@ -21,7 +21,7 @@ func (v *values) keyBytes(n int) int64 {
 func (c *Column) makeKeys() {
 	for from := 0; from < c.rows(); from += colstats.MaxBatchLen {
 		to := min(from+colstats.MaxBatchLen, c.rows())
-		k := factOps.KeysOf(new(c.facts(from, to)), to-from)
+		k := colstats.KeptKeys(new(c.facts(from, to)), to-from)
 		if k == nil {
 			return
 		}

@@ -206,7 +206,7 @@ func batchOf(layout *colstats.Layout, columns []*Column, from, to int) *colstats
 			facts[i].Upper.Retain()
 		}
 	}
-	b := factOps.BatchOf(layout, to-from, facts, keys)
+	b := colstats.BatchOfKept(layout, to-from, facts, keys)
 	for i, c := range columns {
 		e := b.Encoded(i)
 		if c.codes != nil {

@@ -52,7 +52,7 @@ func EachPruned(
 	ctx context.Context, s *deltalog.Snapshot, layout *colstats.Layout, o deltalog.BatchOptions,
 	fields storedadds.Fields, visit func(*Batch) error,
 ) error {
-	return visitBatches(ctx, nil, scanOps.Batches(s, ctx, layout, o, storedadds.Request{Fields: fields}), visit)
+	return visitBatches(ctx, nil, s.BatchesWith(ctx, layout, o, storedadds.Request{Fields: fields}), visit)
 }
 
 // prunedBatches returns the batches of a scan that reads some fields of the adds that a program keeps. p may be nil.
@@ -62,12 +62,12 @@ func prunedBatches(
 	o.Stats.Lines = o.Stats.Lines || r.Fields.Has(storedadds.Whole)
 	o.Prune = nil
 	if p == nil {
-		return scanOps.Batches(s, ctx, noColumns, o, r)
+		return s.BatchesWith(ctx, noColumns, o, r)
 	}
 	if !r.ToEnd || !keepsAll(ctx, p) { // without it, a remote scan requests the fields in its first round trip
 		o.Prune = p.Prune()
 	}
-	return scanOps.Batches(s, ctx, p.Layout(), o, r)
+	return s.BatchesWith(ctx, p.Layout(), o, r)
 }
 
 // visitBatches runs a program, which may be nil, on a stream.
@@ -77,7 +77,7 @@ func visitBatches(ctx context.Context, p *vectorized.Program, files batches, vis
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		b := &Batch{Columns: cmp.Or(batchOps.Columns(facts), &storedadds.Columns{Len: facts.Len()}), Facts: facts}
+		b := &Batch{Columns: cmp.Or(facts.Columns, &storedadds.Columns{Len: facts.Len()}), Facts: facts}
 		if p != nil {
 			result, err := p.Eval(facts, &scratch)
 			if err != nil {
@@ -113,7 +113,7 @@ func (b *Batch) completeAdds(ctx context.Context) error {
 
 // completeColumns reads some fields from the lines of a batch whose stream delivers no columns.
 func (b *Batch) completeColumns(ctx context.Context, fields storedadds.Fields) error {
-	if batchOps.Columns(b.Facts) != nil {
+	if b.Facts.Columns != nil {
 		return nil
 	}
 	files := make([]int, b.Len)
@@ -135,7 +135,7 @@ func (b *Batch) readAdds(ctx context.Context, files []int) ([]*action.Add, error
 	if len(files) == 0 {
 		return nil, nil
 	}
-	return selectionOps.Decode(ctx, []colstats.Selection{b.selectAdds(files)})
+	return colstats.DecodeAdds(ctx, []colstats.Selection{b.selectAdds(files)})
 }
 
 // selectAdds selects the whole adds of some files, which ascend. The scan must have had the option Lines.

@@ -45,7 +45,7 @@ func (t *touched) coversMost(files int64) bool {
 }
 
 // cacheBytes returns the limit of the log's disk cache, or 0 if it has none.
-func (x *Index) cacheBytes() int64 { return caching.Limit(logOps.State(x.log).Cached(x.log.Guarded())) }
+func (x *Index) cacheBytes() int64 { return caching.Limit(x.log.SharedState().Cached(x.log.Guarded())) }
 
 // fetchGroup selections with a cold cache keep a line of 1 Gbit/s busy for about a second.
 const fetchGroup = 512
@@ -54,7 +54,7 @@ const fetchGroup = 512
 // the last page, and only then begin to commit. If the disk keeps the pages, they share them anyway. Then smaller
 // groups let the first ones commit while the others download.
 func (x *Index) mostFetching(c *checkpoint.Checkpoint) int64 {
-	if size, _ := downloadOps.Traffic(c); size > x.cacheBytes() {
+	if size, _ := c.Traffic(); size > x.cacheBytes() {
 		return math.MaxInt64
 	}
 	return fetchGroup
@@ -69,7 +69,7 @@ func (x *Index) prefetch(ctx context.Context, old, g *generation, layouts []*col
 	}
 	room := x.cacheBytes() / 2 // the old checkpoint is still in use
 	goOn := func() bool { return x.replacing.Load() == 1 && !old.overflows() }
-	downloadOps.Prefetch(g.stored.checkpoint, ctx, layouts, room, goOn)
+	g.stored.checkpoint.Prefetch(ctx, layouts, room, goOn)
 }
 
 const (
@@ -85,7 +85,7 @@ func (x *Index) warnOfDownloads(g *generation) {
 	if g.stored == nil || x.o.Warn == nil || x.warned.Load() {
 		return
 	}
-	size, downloaded := downloadOps.Traffic(g.stored.checkpoint)
+	size, downloaded := g.stored.checkpoint.Traffic()
 	if downloaded <= (wastefulDownloads+g.stored.loads.Load())*size || x.warned.Swap(true) {
 		return
 	}

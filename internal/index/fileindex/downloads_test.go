@@ -174,7 +174,7 @@ func TestRepeatedDownloadsGetOneWarning(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := newRemoteOwner(t, keyedHistory(t), tt.cacheBytes)
 				downloaded := o.selectRandom(1500)
-				size, _ := downloadOps.Traffic(o.generation().stored.checkpoint)
+				size, _ := o.generation().stored.checkpoint.Traffic()
 				if tt.advice == "" {
 					if len(o.warnings) > 0 || downloaded > size*5/4 {
 						t.Errorf("%d of %d bytes were downloaded: %q", downloaded, size, o.warnings)

@@ -89,7 +89,7 @@ func (g *generation) checkpointFailure(ctx context.Context, failure error) error
 		return requestError{failure}
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
-	if !checkpointOps.Uses(g.stored.checkpoint, f.Entry()) || g.stored.failedReads.Load() >= maxFailedReads {
+	if !g.stored.checkpoint.Uses(f.Entry()) || g.stored.failedReads.Load() >= maxFailedReads {
 		return failure
 	}
 	return requestError{failure}

@@ -68,8 +68,8 @@ func addedBy(c *deltalog.Commit) []*file {
 	for i := range files {
 		line := c.AddLine(i)
 		f := &file{trust: trust, added: c.Version, commitBytes: c.Entry.Size}
-		f.key = commitOps.AddKey(c, i)
-		f.offset = commitOps.AddOffset(c, i)
+		f.key = c.AddKey(i)
+		f.offset = c.AddOffset(i)
 		f.end = f.offset + int64(len(line))
 		f.removed.Store(math.MaxInt64)
 		f.line.Store(new(bytes.Clone(line)))

@@ -28,7 +28,7 @@ const (
 
 // fingerprintOf includes the contents, so that comparing two results always decides.
 func fingerprintOf(c *deltalog.Commit) ledger.Fingerprint {
-	return ledger.OfEntry(c.Entry).WithText(commitOps.Hash(c))
+	return ledger.OfEntry(c.Entry).WithText(c.Hash())
 }
 
 // applyTold adds a commit from the owner. The owner can't notice that the log was restored to its own version. So if
@@ -51,7 +51,7 @@ func (g *generation) applyTold(c *deltalog.Commit) error {
 
 // applyRead adds a commit from the log.
 func (g *generation) applyRead(c *deltalog.Commit) {
-	logOps.State(g.log).Hazards.See(ForHazards(c)) // the owner may have skipped it
+	g.log.SharedState().Hazards.See(ForHazards(c)) // the owner may have skipped it
 	g.applying.Lock()
 	defer g.applying.Unlock()
 	g.untold[c.Version] = fingerprintOf(c)
@@ -81,7 +81,7 @@ func (g *generation) applyOne(c *deltalog.Commit) {
 	if c.Version != v.head.Version+1 {
 		return
 	}
-	removalOps.Report(g.log, c)
+	g.log.ReportRemoves(c)
 	g.movedAt = time.Now()
 	if len(v.overflow) > 0 || !g.makeRoom(weightOf(c)) {
 		g.recent.skip(c)
@@ -134,7 +134,7 @@ func (g *generation) bridge(ctx context.Context, version int64) error {
 	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedFiles(), head.Version, version-head.Version) {
 		return errStale
 	}
-	commits, continued, err := tailOps.Following(g.log, ctx, head)
+	commits, continued, err := g.log.Following(ctx, head)
 	if err != nil {
 		return commitFailure(err)
 	}

@@ -62,7 +62,7 @@ type Index struct {
 
 // New returns an index that has read nothing yet. ctx only gives its values to the work in the background.
 func New(ctx context.Context, log *deltalog.Log, o Options) *Index {
-	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: &logOps.State(log).Backlog}
+	x := &Index{log: log, o: o, scans: newScanQueue(o), meter: &log.SharedState().Backlog}
 	x.life, x.end = context.WithCancel(host.Detach(ctx))
 	x.handle = o.Memory.Shared().Handle(budget.Files, x.evict)
 	x.addHandle = o.Memory.Shared().Handle(budget.Rows, x.evictAdds)

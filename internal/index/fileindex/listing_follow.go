@@ -83,7 +83,7 @@ func (f *following) tellCheckpoint(ctx context.Context, g *generation, version i
 	request := f.request()
 	request.AllRows = true
 	scan := checkpoint.Scan{Layout: f.program.Layout(), Stats: f.stats, Prune: f.program.Prune()}
-	replayOps.Track(g.stored.checkpoint, &scan, request)
+	g.stored.checkpoint.Track(&scan, request)
 	return f.tell(ctx, g.stored.scan(ctx, scan), func(b *Batch, i, position int) {
 		if k := b.Key(i); !g.recent.hasReplaced(k, version) {
 			f.to.Add(b.Columns, i, refAt(b.Columns, i, k, int64(position)))

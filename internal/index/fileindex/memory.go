@@ -47,7 +47,7 @@ func (g *generation) usage() usage {
 	u.searched = v.lineBytes - g.unsearchedBytes(v)
 	if s := g.stored; s != nil {
 		u.cache = s.cache.bytes()
-		u.needed += checkpointOps.KeptBytes(s.checkpoint)
+		u.needed += s.checkpoint.KeptBytes()
 		u.addColumns(s.facts.columns(), 0)
 		if sources := s.sources.Load(); sources != nil {
 			u.needed += sources.bytes

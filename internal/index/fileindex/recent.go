@@ -131,7 +131,7 @@ func (r *recent) apply(c *deltalog.Commit) {
 	v.moveHead(c)
 	removed := 0
 	for i, f := range added { // in the order of the lines (invariant 2)
-		before := commitOps.RemovesBefore(c, i)
+		before := c.RemovesBefore(i)
 		r.remove(&v, c.Removes[removed:before])
 		removed = before
 		r.record(&v, f.key, f)

@@ -110,7 +110,7 @@ func (x *Index) open(ctx context.Context, old *generation) (*generation, []delta
 	reading, cancel := context.WithCancel(host.Detach(host.Shared(ctx, x.life))) // later callers read these files, too
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	parts, err := tailOps.PartsAfterHead(x.log, reading, head)
+	parts, err := x.log.PartsAfterHead(reading, head)
 	if err != nil {
 		return nil, nil, cmp.Or(ctx.Err(), err)
 	}

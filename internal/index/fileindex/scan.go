@@ -138,7 +138,7 @@ func readNamed(ctx context.Context, files batches, wanted func(path string) bool
 		}
 		selections = append(selections, b.Adds().Select(rows))
 	}
-	return selectionOps.Decode(ctx, selections)
+	return colstats.DecodeAdds(ctx, selections)
 }
 
 func rowsNamed(b *colstats.Batch, wanted func(path string) bool) (rows []int, _ error) {
@@ -184,7 +184,7 @@ func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, v
 				return err
 			}
 		}
-		b := &Batch{Columns: batchOps.Columns(facts), Facts: facts, result: &r}
+		b := &Batch{Columns: facts.Columns, Facts: facts, result: &r}
 		if b.Columns == nil {
 			b.Columns = &storedadds.Columns{Len: len(rows), Places: rows}
 		}
@@ -220,7 +220,7 @@ func (p *nextPart) add(b *Batch) {
 
 // end reads the missing adds, visits the files, and begins an empty part.
 func (p *nextPart) end(ctx context.Context, visit func([]Match) error) error {
-	adds, err := selectionOps.Decode(ctx, p.unread)
+	adds, err := colstats.DecodeAdds(ctx, p.unread)
 	if err != nil {
 		return err
 	}

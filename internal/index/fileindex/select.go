@@ -197,7 +197,7 @@ func (g *generation) confirm(ctx context.Context, at Version, found []Match) err
 	if !slices.ContainsFunc(found, func(m Match) bool { return ledger.MayBeRespelled(m.Add.Path) }) {
 		return nil
 	}
-	respelling, err := viewOps.Respelling(g.log, ctx, g.basis.Checkpoint)
+	respelling, err := g.log.Respelling(ctx, g.basis.Checkpoint)
 	if err != nil {
 		return commitFailure(err)
 	}

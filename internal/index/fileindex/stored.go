@@ -59,7 +59,7 @@ func (x *Index) newStored(c *checkpoint.Checkpoint, limit int64) *stored {
 	s := &stored{checkpoint: c, stats: x.o.Stats}
 	s.streams = newPasses(x.life, s.stream)
 	s.stats.Lines = true
-	s.facts = newFacts(int(min(checkpointOps.MostAdds(c), math.MaxInt32)), s.batches)
+	s.facts = newFacts(int(min(c.MostAdds(), math.MaxInt32)), s.batches)
 	s.touched.init(s.facts.mostFiles)
 	s.cache.limit = limit / cacheShare
 	s.fewAdds.Read = s.fetch

@@ -43,7 +43,7 @@ func (a storedAdd) asLine(buffer *[]byte) storedAdd {
 
 // decodeAdds returns the selected adds by position. files has a position for each of them.
 func decodeAdds(ctx context.Context, selections []colstats.Selection, files []int) (map[int]storedAdd, error) {
-	decoded, err := selectionOps.Decode(ctx, selections)
+	decoded, err := colstats.DecodeAdds(ctx, selections)
 	if err != nil {
 		return nil, err
 	}

@@ -186,7 +186,7 @@ func TestBothFormsOfAnAddAgreeWithItsText(t *testing.T) {
 			t.Errorf("%s became %s", text, encoded.line)
 		}
 		commit := must(deltalog.ParseCommit(0, logstore.Entry{}, text))
-		if encoded.key != commitOps.AddKey(commit, 0) {
+		if encoded.key != commit.AddKey(0) {
 			t.Errorf("%s has another key in a commit", text)
 		}
 	}

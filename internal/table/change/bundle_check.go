@@ -72,18 +72,18 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 // isContradicted reports whether the log may no longer have the run's version as it was read. A difference can't show
 // that, because it takes both versions from the log as it is now.
 func (t *transaction) isContradicted(ctx context.Context, log *deltalog.Log, v *View) bool {
-	basis := transactionOps.Basis(t.checked)
+	basis := t.checked.Basis()
 	if basis.Contradicted(t.checked.ReadVersion) {
 		return true
 	}
-	if !transactionOps.Basis(v.Txn).Checkpoint.Supersedes(basis.Checkpoint) {
+	if !v.Txn.Basis().Checkpoint.Supersedes(basis.Checkpoint) {
 		return false
 	}
 	rows := readsOf([]*transaction{t}).rows
 	if !slices.ContainsFunc(rows, func(r *overlay.Row) bool { return ledger.MayBeRespelled(r.Path) }) {
 		return false
 	}
-	respelling, err := viewOps.Respelling(log, ctx, basis.Checkpoint.UpTo(t.checked.ReadVersion))
+	respelling, err := log.Respelling(ctx, basis.Checkpoint.UpTo(t.checked.ReadVersion))
 	return err != nil || respelling != ledger.NoCheckpoint
 }
 

@@ -77,7 +77,7 @@ func (tx *Tx) nameRead(c *conflict.Conflict, changed *overlay.Overlay) {
 	if chosen.Len() == 0 {
 		chosen = tx.reads[i]
 	}
-	lossOps.NameRead(c, i, readOf(chosen))
+	c.NameRead(i, readOf(chosen))
 }
 
 // readOf returns the predicate of a selector that isn't empty, for a message.

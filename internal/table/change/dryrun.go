@@ -217,7 +217,7 @@ func (d *dryRun) check(ctx context.Context, files []TriedFile) error {
 		ofAllFiles := d.checkRemoves(ctx) // tells the user how far to raise the limit
 		return cmp.Or(ofAllFiles, errtext.Errorf("deltaskip: %w", err))
 	}
-	transactionOps.ConfirmPaths(&txn, paths...)
+	txn.ConfirmPaths(paths...)
 	return d.table.Validate(ctx, &txn)
 }
 

@@ -108,7 +108,7 @@ func (x *execution) checkSameRows(
 		return nil
 	}
 	c := rowConflict(kind, x.view.Txn.ReadVersion)
-	lossOps.NameRead(c, 0, read)
+	c.NameRead(0, read)
 	return &outdatedError{conflict: c, since: old.ReadVersion, what: what}
 }
 

@@ -110,7 +110,7 @@ func (v *View) eachHit(
 	defer closeFile() // only read: nothing is lost when closing fails
 	data.Among = part.among
 	var stopped error // by the caller, so the file isn't to blame
-	fileRows, err = matcherOps.EachHit(c.matcher, ctx, data, func(hit rows.Hit) error {
+	fileRows, err = c.matcher.EachHit(ctx, data, func(hit rows.Hit) error {
 		stopped = found(hit)
 		return stopped
 	})

@@ -126,7 +126,7 @@ func (e *effect) confirm(r Result, _ []File) error {
 		"was written: the statistics of a file may be wrong", len(e.removed), version, r.RowsDeleted)
 	for path := range e.places {
 		if ledger.MayBeRespelled(path) {
-			transactionOps.Basis(e.view.Txn).Contradict(version)
+			e.view.Txn.Basis().Contradict(version)
 			return fmt.Errorf("%w, or a checkpoint has changed its path: %w", refusal, conflict.ErrCleanedUp)
 		}
 	}

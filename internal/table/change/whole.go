@@ -43,7 +43,7 @@ func (v *View) confirmAll(ctx context.Context, c *compiledRead, f File) (Marks, 
 	if err != nil {
 		return Marks{}, err
 	}
-	if all, err := matcherOps.MatchesHulls(matcher, f.PartitionValues, nil); err != nil || all {
+	if all, err := matcher.MatchesHulls(f.PartitionValues, nil); err != nil || all {
 		return Marks{All: all}, err
 	}
 	kept := v.proofs.of(v.definition, f.Add)
@@ -92,7 +92,7 @@ func (v *View) stillProves(ctx context.Context, kept proof, c *compiledRead, mat
 		return false
 	}
 	if kept.matched != c.text() {
-		if all, err := matcherOps.MatchesHulls(matcher, f.PartitionValues, kept.hulls); err != nil || !all {
+		if all, err := matcher.MatchesHulls(f.PartitionValues, kept.hulls); err != nil || !all {
 			return false
 		}
 	}
@@ -114,7 +114,7 @@ func (v *View) ask(ctx context.Context, c *compiledRead, matcher *rows.Matcher, 
 	defer leave()
 	err = confirm.Read(ctx, v.Source, f, func(data *rows.File) error {
 		seen := datacolumn.Hulls{}
-		all, fileRows, err := matcherOps.MatchesAll(matcher, ctx, data, seen)
+		all, fileRows, err := matcher.MatchesAll(ctx, data, seen)
 		if all {
 			shown = proof{add: f, fileRows: fileRows, matched: c.text(), hulls: seen, deleted: data.Deleted}
 		}

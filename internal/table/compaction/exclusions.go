@@ -191,7 +191,7 @@ func (c *compactor) excludeDoubted(groups []*group, paths []string, err error) (
 
 // findDoubted makes a dry run exclude the files that the commit would.
 func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
-	if c.automatic || !transactionOps.MayHaveStrays(c.txn) { // a poll only decides whether to try
+	if c.automatic || !c.txn.MayHaveStrays() { // a poll only decides whether to try
 		return nil
 	}
 	for len(groups) > 0 {
@@ -204,7 +204,7 @@ func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
 		for _, g := range loaded {
 			sources = append(sources, g.sources...)
 		}
-		err = transactionOps.CheckReuse(c.txn, ctx, sources)
+		err = c.txn.CheckReuse(ctx, sources)
 		if doubt, ok := errors.AsType[*strays.Error](err); ok {
 			c.excludeDoubted(loaded, doubt.Paths, err)
 		} else if err != nil {
@@ -231,7 +231,7 @@ func (c *compactor) isRefused(ctx context.Context, g *group) bool {
 		return false
 	}
 	// It is named like the output, so that the same permissions apply, and a vacuum deletes it if it stays.
-	name := fileOps.MovedName(c.files, g.sources[0])
+	name := c.files.MovedName(g.sources[0])
 	store := c.table.Source.Table
 	err := store.Put(ctx, name, nil)
 	if refusal.Is(err) {

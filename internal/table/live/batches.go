@@ -40,7 +40,7 @@ func (b Batches) UnlessOvertaken(ctx context.Context, actions []action.Action, e
 	if err == nil || b.state == nil {
 		return err
 	}
-	return committerOps.UnlessOvertaken(b.state.group, ctx, b.began, actions, err)
+	return b.state.group.UnlessOvertaken(ctx, b.began, actions, err)
 }
 
 // unlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change

@@ -52,7 +52,7 @@ func (s *State) BeginOwn(ctx context.Context) (*conflict.Transaction, error) {
 		return nil, err
 	}
 	const polls = false
-	transactionOps.Expect(txn, s.table.expect(polls))
+	txn.ExpectConfirmation(s.table.expect(polls))
 	return txn, nil
 }
 
@@ -69,7 +69,7 @@ func (s *State) BeginOwnWhere(
 	if err != nil {
 		return nil, nil, err
 	}
-	transactionOps.Expect(txn, confirmation)
+	txn.ExpectConfirmation(confirmation)
 	return txn, files, nil
 }
 
@@ -110,7 +110,7 @@ func (s *State) beginWhere(
 			Path: f.Path, PartitionValues: f.PartitionValues, DeletionVector: f.DeletionVector.UniqueID(),
 		})
 	}
-	transactionOps.ConfirmPaths(txn)
+	txn.ConfirmPaths()
 	return txn, files, nil
 }
 

@@ -178,7 +178,7 @@ func (c *Call) PassOn() { c.passedOn = true }
 // A third rule would let rows lose their ids right after row tracking is turned on. It applies to no call.
 func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
 	txn.KeepsRowIDs = true
-	transactionOps.ConfirmPaths(txn)
+	txn.ConfirmPaths()
 	if len(txn.Reads) > 0 && txn.Isolation == nil {
 		level := conflict.TableIsolation(txn.Metadata)
 		if !c.current && level.Level != conflict.Serializable {
@@ -191,7 +191,7 @@ func (c *Call) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.
 		txn.WrittenSince = c.began // an attempt may use files of the attempts before it
 	}
 	if c.confirmation != 0 {
-		transactionOps.Expect(txn, c.confirmation)
+		txn.ExpectConfirmation(c.confirmation)
 		c.confirmation = 0 // a later attempt or commit of this call starts its own
 	}
 	committed, err := c.table.commitCounting(ctx, txn)

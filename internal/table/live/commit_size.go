@@ -27,7 +27,7 @@ type CommitSize struct {
 // MaxCommitBytes returns the limit of the table's log. [Versions] without a log leave it to their committer.
 func (t *Table) MaxCommitBytes() int64 {
 	if v, ok := t.versions.(interface{ Log() *deltalog.Log }); ok {
-		return logOps.Options(v.Log()).MaxCommitBytes
+		return v.Log().Options().MaxCommitBytes
 	}
 	return math.MaxInt64
 }
@@ -86,7 +86,7 @@ func (s *State) checkRemoves(ctx context.Context, version int64, program *vector
 		return err
 	}
 	defer snapshot.Close() // only read: nothing is lost when closing fails
-	size := &CommitSize{limit: logOps.Options(s.log).MaxCommitBytes}
+	size := &CommitSize{limit: s.log.Options().MaxCommitBytes}
 	var add action.Add
 	count := func(b *fileindex.Batch) error {
 		for i := range b.Len {

@@ -54,7 +54,7 @@ func (s *State) openDisk(tableID string) (err error) {
 	}
 	s.rows.cache.Disk = s.rows.disk
 	if caching.Limit(s.log.Guarded()) == 0 { // otherwise the program has given the log a cache of its own
-		logOps.State(s.log).Disk.Store(new(logstore.Store(s.rows.disk)))
+		s.log.SharedState().Disk.Store(new(logstore.Store(s.rows.disk)))
 	}
 	return nil
 }

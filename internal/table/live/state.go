@@ -66,7 +66,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	shared := (*budget.Shared)(o.Commit.SharedLimit)
 	s := &State{o: o, log: log, memory: shared.Table(o.MaxCacheBytes, o.MaxFileBytes)}
 	s.reporter.onError = o.OnError
-	s.reporter.table = &logOps.State(log).Label
+	s.reporter.table = &log.SharedState().Label
 	s.files = fileindex.New(ctx, log, fileindex.Options{
 		Memory: s.memory.Files, Stats: s.statsOptions(), Head: s.Head, Scanned: s.observeScan, Warn: s.warn,
 	})
@@ -84,9 +84,9 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
-	s.table.AwaitTurn = func(lead time.Duration) { committerOps.AwaitTurn(s.group, lead) }
+	s.table.AwaitTurn = func(lead time.Duration) { s.group.AwaitTurn(lead) }
 	s.table.Validate = s.Validate
-	s.table.expect = logOps.State(log).ExpectCommit
+	s.table.expect = log.SharedState().ExpectCommit
 	s.table.Warn = s.warn
 	s.table.Turns = line
 	s.table.Turns.ReportTo(s.Report)
@@ -128,7 +128,7 @@ func (s *State) commitOptions() conflict.GroupOptions {
 	}
 	owner := opening.Owner{Line: s.table.Turns, Memory: s.memory, Restarted: s.files.Reset, IsTable: true}
 	owner.Prefetch = func(read func(context.Context)) { s.table.Cleanups.Go(func() { read(s.table.open) }) }
-	committerOps.SetOwner(&o.CommitOptions, owner)
+	o.CommitOptions.SetOwner(owner)
 	return o
 }
 
@@ -145,7 +145,7 @@ func (s *State) Close() {
 	s.table.Cleanups.Wait()
 	s.reporter.close()
 	s.files.Close()
-	logOps.State(s.log).Disk.Store(nil) // queries go on after Close
+	s.log.SharedState().Disk.Store(nil) // queries go on after Close
 	s.rows.close()
 }
 
@@ -160,7 +160,7 @@ func (s *State) Head() *deltalog.Head { return s.group.Head() }
 
 // HeadWithBatches is like Head, but reads the log if the head lacks an application's batch. nil means all of them.
 func (s *State) HeadWithBatches(ctx context.Context, app *string) (*deltalog.Head, error) {
-	return committerOps.HeadWithBatches(s.group, ctx, app)
+	return s.group.HeadWithBatches(ctx, app)
 }
 
 // Domains implements [Versions].
@@ -183,7 +183,7 @@ func (s *State) Pause(ctx context.Context, work func(context.Context) error) err
 }
 
 // SetSize gives the committer the Size of a version whose files the caller has counted.
-func (s *State) SetSize(counted *deltalog.Head) { committerOps.SetSize(s.group, counted) }
+func (s *State) SetSize(counted *deltalog.Head) { s.group.SetSize(counted) }
 
 // Validate is [conflict.GroupCommitter.Validate].
 func (s *State) Validate(ctx context.Context, txn *conflict.Transaction) error {
@@ -225,11 +225,11 @@ func (s *State) ObserveConflict(ctx context.Context, txnID string, from int64, c
 }
 
 // NameWinner completes such a conflict, whose winner is among the versions from a given one to Winner.Version.
-func (s *State) NameWinner(c *conflict.Conflict, from int64) { lossOps.NameWinner(s.group, c, from) }
+func (s *State) NameWinner(c *conflict.Conflict, from int64) { s.group.NameWinner(c, from) }
 
 // NamePendingWinner is like [State.NameWinner] for a version that the table has yet to commit.
 func (s *State) NamePendingWinner(c *conflict.Conflict, operation string) {
-	lossOps.NamePendingWinner(s.group, c, operation)
+	s.group.NamePendingWinner(c, operation)
 }
 
 // observeScan reports a scan. Without an observer, it warns once if a shared limit is too small: the cause may be

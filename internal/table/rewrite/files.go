@@ -84,7 +84,7 @@ func (r *Rewrite) Fill(ctx context.Context, txn *conflict.Transaction, change Ch
 			metrics["numAddedFiles"]++
 		}
 	}
-	transactionOps.ConfirmPaths(txn, paths...)
+	txn.ConfirmPaths(paths...)
 	txn.CommitInfo = operation.Info(txn.CommitInfo.Operation(), txn.CommitInfo.OperationParameters(), metrics)
 	txn.ReadWholeTable = true
 	txn.KeepsRowIDs = true

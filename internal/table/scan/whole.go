@@ -4,15 +4,11 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
 // The log may say that all rows of a file match, but its statistics can be false. This file decides what spares the
 // test of these rows: partition values, and for a count also the file's own statistics.
-
-var matcherOps = bridge.Of[bridge.Matchers[rows.Matcher, rows.File, rows.Hit, datacolumn.Hulls]]()
 
 // matchesUnread reports whether all rows of a file match Query.Where, whatever the file contains. In doubt, it returns
 // false, and the test of the rows reports any error.
@@ -24,7 +20,7 @@ func (p *plan) matchesUnread(f File) bool {
 	if err != nil {
 		return false
 	}
-	all, err := matcherOps.MatchesHulls(filter, f.PartitionValues, nil)
+	all, err := filter.MatchesHulls(f.PartitionValues, nil)
 	return all && err == nil
 }
 
@@ -38,7 +34,7 @@ func (p *plan) matcherFor(ctx context.Context, f File, data *rows.File) (*rows.M
 	if err != nil || !p.onlyCounts || !f.AllMatch {
 		return filter, err
 	}
-	all, err := matcherOps.MatchesByFooter(filter, ctx, data)
+	all, err := filter.MatchesByFooter(ctx, data)
 	if all {
 		return p.everyRow, nil
 	}

@@ -6,15 +6,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/parquet/compress"
 
-	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // This file has the routes that read all actions, without a query.
-
-var snapshotOps = bridge.Of[bridge.Snapshots[deltalog.Snapshot, deltalog.Head, deltalog.Mismatch]]()
 
 var actionRoutes = []route{
 	{name: "Adds", run: readAdds, chunks: (*table).addChunks},
@@ -35,7 +31,7 @@ func readAdds(s *selection) {
 
 // readColumns and readBriefRemoves read what a vacuum reads.
 func readColumns(s *selection) {
-	for c, err := range snapshotOps.Columns(s.snapshot, s.ctx, storedadds.Identity|storedadds.Size) {
+	for c, err := range s.snapshot.Columns(s.ctx, storedadds.Identity|storedadds.Size) {
 		s.succeed(err)
 		for i, path := range c.Paths {
 			file := s.takePath(path)
@@ -47,7 +43,7 @@ func readColumns(s *selection) {
 }
 
 func readBriefRemoves(s *selection) {
-	for remove, err := range snapshotOps.BriefRemoves(s.snapshot, s.ctx) {
+	for remove, err := range s.snapshot.BriefRemoves(s.ctx) {
 		s.succeed(err)
 		if row := s.next(); remove.Path != s.removedPath(row) {
 			s.t.Fatalf("got the tombstone of %s, want %s", remove.Path, s.removedPath(row))

@@ -22,6 +22,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -113,8 +114,7 @@ func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
 	ctx := t.Context()
 	log := crowdedLog{seed: *firstSeed, files: manyFiles}
 	store, rows := log.write(t)
-	//lint:ignore SA1019 it is the only call that keeps whole adds
-	want := must(openCrowded(t, store, deltaskip.Options{}).Change(
+	want := must(private.Of(openCrowded(t, store, deltaskip.Options{})).Change(
 		ctx, change.Deletion(conflict.Read{SQL: where}), deltaskip.ChangeOptions{}))
 
 	alone := func(table *deltaskip.Table) (deltaskip.ChangeResult, error) { return table.Delete(ctx, where) }
@@ -316,8 +316,7 @@ func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
 func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files int, err error) {
 	trial := &countingTrial{afterPart: afterPart}
 	work := change.DryRun(change.OwnDeletion(conflict.Read{SQL: "true"}), trial)
-	//lint:ignore SA1019 the command makes its dry runs like this
-	_, err = table.Change(t.Context(), work, deltaskip.ChangeOptions{})
+	_, err = private.Of(table).Change(t.Context(), work, deltaskip.ChangeOptions{})
 	return trial.files, err
 }
 

@@ -22,14 +22,10 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/log/backlog"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
-	"github.com/deltaskip/deltaskip/internal/log/tablestate"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
-
-var logOps = bridge.Of[bridge.Logs[deltalog.Log, logstore.Entry, tablestate.State, deltalog.Options]]()
 
 type waitingRow struct{ ID, N int64 }
 
@@ -332,7 +328,7 @@ func TestWaitForCheckpointsIsNamed(t *testing.T) {
 	for _, route := range []string{"Committer", "Joiner"} { // the tests of package deltaskip have that of a table
 		synctest.Test(t, func(t *testing.T) {
 			s := newWaitingService(t, nil)
-			meter := &logOps.State(s.committer.Log()).Backlog
+			meter := &s.committer.Log().SharedState().Backlog
 			defer meter.End(meter.Begin(0), true)
 			time.Sleep(10 * time.Second)
 			meter.SetTail(backlog.Tail{Version: 100, Weight: 1 << 40})

@@ -143,7 +143,7 @@ func inBubble(t *testing.T, c Case, play func(context.Context) error) {
 }
 
 func TestCallsCoverTheTable(t *testing.T) {
-	covered := []string{"Change"} // deprecated, and the same code as Delete
+	var covered []string
 	for _, c := range Calls {
 		methods, _, _ := strings.Cut(c.Name, " ")
 		covered = append(covered, strings.Split(methods, "+")...)

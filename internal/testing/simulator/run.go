@@ -367,7 +367,7 @@ func (r *run) committer(
 	}
 	log := deltalog.Open(a.store(lazyStore{r.world.store, r.world}), deltalog.Options{Workers: 1})
 	a.claims = claims.NewLine(log.Guarded(), a)
-	committerOps.SetOwner(&o, opening.Owner{Line: a.claims})
+	o.SetOwner(opening.Owner{Line: a.claims})
 	var err error
 	a.committer, err = conflict.NewCommitter(ctx, log, o)
 	return a.committer, err

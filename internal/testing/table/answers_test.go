@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -163,8 +164,8 @@ func TestInsertIsNotCalledAgainAfterItsError(t *testing.T) {
 		return nil
 	}
 	work := change.Work{Operation: "WRITE", Reads: []deltaskip.Read{{SQL: "false"}}, Insert: insert}
-	//lint:ignore SA1019 the deprecated call has to keep working
-	if _, err := table.Change(t.Context(), work, deltaskip.ChangeOptions{}); !errors.Is(err, broken) || calls != 1 {
+	_, err := private.Of(table).Change(t.Context(), work, deltaskip.ChangeOptions{})
+	if !errors.Is(err, broken) || calls != 1 {
 		t.Errorf("%d calls, %v", calls, err)
 	}
 }

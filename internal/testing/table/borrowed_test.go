@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/randomrows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -219,8 +220,7 @@ var tableCalls = map[string]func(*lender) error{
 	"Change": func(l *lender) error {
 		l.addKeys()
 		w := change.Work{Operation: "UPDATE", Reads: []deltaskip.Read{{SQL: "true"}}, Find: l.replace}
-		//lint:ignore SA1019 the deprecated call has to keep working
-		return errorOf(l.Change(l.ctx, w, deltaskip.ChangeOptions{}))
+		return errorOf(private.Of(l).Change(l.ctx, w, deltaskip.ChangeOptions{}))
 	},
 	"Reader": func(l *lender) error {
 		l.ok(l.Append(l.ctx, l.batches...))

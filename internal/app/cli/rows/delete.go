@@ -11,9 +11,9 @@ import (
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
 	"github.com/deltaskip/deltaskip/internal/table/change"
-	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/internal/table/private"
+	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // deleteJSON is the answer of deltaskip delete.
@@ -143,12 +143,10 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 		return "", err
 	}
 	if c.Alias != "" { // neither the library nor a reader of the commit knows it
-		return aliasOps.Without(c.Text, c.Alias, table)
+		return predicate.WithoutAlias(c.Text, c.Alias, table)
 	}
 	return c.Text, nil
 }
-
-var aliasOps = bridge.Of[bridge.Aliases[schema.Table]]()
 
 // checkCertain checks the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
 // gave none, and one that may have the name of a column as a text.
@@ -215,8 +213,7 @@ func (a *app) askAndDelete(
 func (a *app) change(ctx context.Context, t *base.Writable, work change.Work, note string) (change.Result, error) {
 	bar := &base.Steps{App: a.App}
 	defer bar.End()
-	//lint:ignore SA1019 only a Work can limit a change to the rows that the user has confirmed
-	return t.Change(ctx, work, change.Options{Progress: bar.Files, UserMetadata: note})
+	return private.Of(t).Change(ctx, work, change.Options{Progress: bar.Files, UserMetadata: note})
 }
 
 func (a *app) runDelete(ctx context.Context, t *base.Writable, work change.Work, note string) (*deleteJSON, error) {

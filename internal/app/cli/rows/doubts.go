@@ -10,16 +10,12 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/log/bridge"
-	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // This file gives a dry run the refusal that a stray remove would cause: see package strays.
-
-var transactionOps = bridge.Of[bridge.Transactions[conflict.Transaction, ledger.Basis]]()
 
 // doubts are the first refusals among the files of a dry run.
 type doubts struct {
@@ -29,7 +25,7 @@ type doubts struct {
 
 // note checks the files of one part.
 func (d *doubts) note(ctx context.Context, v *change.View, files []change.TriedFile) error {
-	if d.ofKept != nil || !transactionOps.MayHaveStrays(v.Txn) {
+	if d.ofKept != nil || !v.Txn.MayHaveStrays() {
 		return nil
 	}
 	var changed, kept []*action.Add
@@ -39,12 +35,12 @@ func (d *doubts) note(ctx context.Context, v *change.View, files []change.TriedF
 			kept = append(kept, f.Add)
 		}
 	}
-	err := transactionOps.CheckReuse(v.Txn, ctx, changed)
+	err := v.Txn.CheckReuse(ctx, changed)
 	if !errors.Is(err, strays.ErrDoubted) {
 		return err
 	}
 	d.ofChanged = cmp.Or(d.ofChanged, err)
-	if err = transactionOps.CheckReuse(v.Txn, ctx, kept); !errors.Is(err, strays.ErrDoubted) {
+	if err = v.Txn.CheckReuse(ctx, kept); !errors.Is(err, strays.ErrDoubted) {
 		return err
 	}
 	d.ofKept = err
@@ -82,7 +78,7 @@ func (a *app) refusalOfUpdate(ctx context.Context, t *base.Writable, read confli
 // only if another engine has recently removed files.
 func (a *app) refusalOfUpsert(ctx context.Context, t *base.Writable, batch arrow.RecordBatch, key []string) error {
 	txn, err := t.Begin(ctx)
-	if err != nil || !transactionOps.MayHaveStrays(txn) {
+	if err != nil || !txn.MayHaveStrays() {
 		return err
 	}
 	keys := columnsOf(batch, key)
