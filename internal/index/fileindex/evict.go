@@ -28,7 +28,7 @@ func (x *Index) evictAdds(bytes int64) {
 		g.recent.dropLines(unsearched + max(u.adds()-bytes, 0))
 	}
 	if bytes > u.adds() {
-		g.kept = keptState{}
+		x.endLease()
 	}
 	x.account()
 }

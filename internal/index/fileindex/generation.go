@@ -43,8 +43,6 @@ type generation struct {
 
 	searchedLineBytes atomic.Int64 // view.appliedLineBytes when the generation was built, or a selection last ended
 
-	kept keptState // protected by Index.mu. It has a limit of its own
-
 	detach func() bool  // keeps the end of the index from closing the checkpoint
 	refs   atomic.Int64 // the last one closes the checkpoint
 

@@ -55,6 +55,7 @@ type Index struct {
 
 	mu      sync.Mutex    // protects the fields below
 	current *generation   // nil if there is none
+	lease   lease         // ends with the current generation. It has a limit of its own
 	resets  int           // how often Reset was called
 	dropped error         // why the last generation was abandoned; nil if there is a newer one
 	upkeep  chan struct{} // closed when the work in the background ends; nil if there is none
@@ -156,6 +157,7 @@ func (x *Index) swap(g *generation) (old *generation) {
 	old = x.current
 	x.current = g
 	x.dropped = nil
+	x.endLease()
 	x.account()
 	return old
 }
@@ -164,14 +166,12 @@ func (x *Index) swap(g *generation) (old *generation) {
 func (x *Index) account() {
 	var u usage
 	var tail backlog.Tail
-	var kept int64
 	if x.current != nil {
-		kept = x.current.kept.bytes
 		u = x.current.usage()
 		tail = x.current.tail()
 	}
-	x.o.Memory.Set(u.total() + kept)
-	x.addHandle.Set(u.adds() + kept)
+	x.o.Memory.Set(u.total() + x.lease.bytes)
+	x.addHandle.Set(u.adds() + x.lease.bytes)
 	if x.current != nil && u.exceeds(x.current.limit) {
 		x.handle.Set(0) // it is dropped when its selections end, so no other index has to make room for it
 	} else {

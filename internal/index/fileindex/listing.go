@@ -23,10 +23,11 @@ type Listing interface {
 	// Adds returns the whole adds that the version has for the paths of some files, whatever their deletion vectors are
 	// by now. Invariant 1 holds for them. The files were all in the version of the cursor, which is no later.
 	Adds(ctx context.Context, cursor Cursor, files []Ref) ([]*action.Add, error)
-	// Keep stores an owner's state of some size, and Kept returns it. The index keeps that of one owner, and may drop
-	// it at any time. Room returns the limit of the index, by which the state should be sized.
-	Keep(owner, state any, bytes int64)
-	Kept(owner any) any
+	// Lease counts some bytes that a follower keeps against the memory of the index. The index calls end once, when the
+	// follower has to free them: at an eviction, with the generation, or for the next lease. That may be at once. end
+	// runs under the index's lock, so it must not wait or use the index.
+	Lease(bytes int64, end func())
+	// Room returns the limit of the index, by which a lease should be sized.
 	Room() int64
 }
 
@@ -108,30 +109,31 @@ func listingFailure(err error) error {
 	return errtext.Errorf("finding the files: %w", err)
 }
 
-// A keptState is what a follower has left to a generation.
-type keptState struct {
-	owner, state any
-	bytes        int64
+// A lease is memory that a follower keeps. The zero lease has none.
+type lease struct {
+	bytes int64
+	end   func()
 }
 
-func (l *listing) Keep(owner, state any, bytes int64) {
+func (l *listing) Lease(bytes int64, end func()) {
 	x := l.index
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.current != nil {
-		x.current.kept = keptState{owner: owner, state: state, bytes: bytes}
-		x.account()
+	if x.current == nil {
+		end()
+		return
 	}
+	x.endLease()
+	x.lease = lease{bytes: bytes, end: end}
+	x.account()
 }
 
-func (l *listing) Kept(owner any) any {
-	x := l.index
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.current == nil || x.current.kept.owner != owner {
-		return nil
+// endLease makes the follower free its memory. The caller holds mu, and calls account afterward.
+func (x *Index) endLease() {
+	if x.lease.end != nil {
+		x.lease.end()
 	}
-	return x.current.kept.state
+	x.lease = lease{}
 }
 
 func (l *listing) Room() int64 {
@@ -165,11 +167,8 @@ func (w Whole) Adds(_ context.Context, cursor Cursor, files []Ref) (adds []*acti
 	return adds, nil
 }
 
-// Keep implements [Listing].
-func (Whole) Keep(any, any, int64) {}
-
-// Kept implements [Listing].
-func (Whole) Kept(any) any { return nil }
+// Lease implements [Listing].
+func (Whole) Lease(_ int64, end func()) { end() }
 
 // Room implements [Listing].
 func (Whole) Room() int64 { return math.MaxInt64 }

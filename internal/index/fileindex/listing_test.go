@@ -217,27 +217,32 @@ func TestFollowerStartsOverIfItsRemovesAreForgotten(t *testing.T) {
 	}
 }
 
-func TestKeptStateCountsAndEndsWithTheGeneration(t *testing.T) {
+func TestLeaseCountsAndEndsWithTheGeneration(t *testing.T) {
 	o := newOwner(largeHistory(t), 0)
 	o.checkFollow(&follower{}, "true")
 	_, listing := o.scan("true")
 	before := o.o.Memory.Used()
-	listing.Keep(t, "state", 1<<20)
-	if used := o.o.Memory.Used() - before; listing.Kept(t) != "state" || used != 1<<20 {
-		t.Errorf("%v is kept in %d bytes", listing.Kept(t), used)
-	}
-	if listing.Kept(o) != nil {
-		t.Error("another owner gets the state")
+	ends := 0
+	lease := func() { listing.Lease(1<<20, func() { ends++ }) }
+	for earlier := range 2 { // the second lease takes the place of the first
+		lease()
+		if used := o.o.Memory.Used() - before; ends != earlier || used != 1<<20 {
+			t.Errorf("%d of %d leases have ended, and %d bytes count", ends, earlier+1, used)
+		}
 	}
 	g := o.generation()
 	o.evictAdds(1 << 30)
-	if listing.Kept(t) != nil || o.generation() != g {
-		t.Error("an eviction must free the state, and leave the generation")
+	if ends != 2 || o.generation() != g {
+		t.Error("an eviction must end the lease, and leave the generation")
 	}
-	listing.Keep(t, "state", 1<<20)
+	lease()
 	o.Reset()
-	if listing.Kept(t) != nil || o.o.Memory.Used() != 0 {
-		t.Errorf("after a reset, %v is kept in %d bytes", listing.Kept(t), o.o.Memory.Used())
+	if ends != 3 || o.o.Memory.Used() != 0 {
+		t.Errorf("after a reset, %d of 3 leases have ended, and %d bytes count", ends, o.o.Memory.Used())
+	}
+	lease()
+	if ends != 4 || o.o.Memory.Used() != 0 {
+		t.Error("without a generation, a lease must end at once")
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -24,7 +25,8 @@ import (
 var errNotAllowed = fmt.Errorf("%w, which doesn't allow its clients to compact (DATA_REORGANIZATION): unless the "+
 	"catalog compacts the table itself, small files pile up", deltalog.ErrCatalogManaged)
 
-// begin counts the files of the newest version that is known. If the log no longer has that version, it polls.
+// begin chooses the policy for the newest version that is known, and counts its files. If the log no longer has that
+// version, it polls.
 func (c *compactor) begin(ctx context.Context, o Options) error {
 	c.call.ExpectNoCommit()
 	err := c.beginKnown(ctx, o)
@@ -56,7 +58,6 @@ func (c *compactor) beginKnown(ctx context.Context, o Options) error {
 		return err
 	}
 	c.o = withDefaults(o, c.schema)
-	c.fixedMemory = o.MemoryBytes != 0 && !c.automatic
 	c.o.MemoryBytes = cmp.Or(o.MemoryBytes, c.table.Cache.Work().Spare())
 	c.mostFiles = min(commitFiles(c.table.Cache.Work()), filesWithin(c.table.MaxCommitBytes()))
 	if o.Workers <= 0 {
@@ -77,8 +78,12 @@ func (c *compactor) beginKnown(ctx context.Context, o Options) error {
 		return err // the table's files can't be written
 	}
 	c.tracked = txn.Metadata.Enabled(property.RowTracking)
-	c.chooseOrder(clusterBy)
-	return c.updateCensus(ctx)
+	c.clustered = len(clusterBy) > 0
+	c.findings.badOrder = CheckOrder(c.schema, clusterBy)
+	c.policy = c.choosePolicy(c, clusterBy)
+	ctx, end := labels.Begin(ctx, labels.Select, c.table.Name, txn.Metadata)
+	defer end()
+	return c.owner.updateCensus(ctx, c)
 }
 
 // beginWhere returns a transaction, and the listing of the partitions that a predicate chooses.

@@ -36,18 +36,29 @@ const (
 	planKinds
 )
 
-// rules are all that decides which files a census has.
+// rules are all that decides which files a census has. They imply the policy: the name of the order tells whether it is
+// a key, and no census serves both a call and automatic compaction.
 type rules struct {
-	where, order                       string
-	targetBytes                        int64
-	automatic, byKey, clustered, purge bool
+	where, order     string
+	targetBytes      int64
+	clustered, purge bool
 }
 
 func (c *compactor) rules() rules {
 	return rules{
-		where: c.o.Where, order: c.order, targetBytes: c.o.TargetBytes,
-		automatic: c.automatic, byKey: c.byKey, clustered: c.clustered, purge: c.o.Purge,
+		where: c.o.Where, order: c.order.name, targetBytes: c.o.TargetBytes,
+		clustered: c.clustered, purge: c.o.Purge,
 	}
+}
+
+// newCensus returns a census that has counted nothing yet.
+func (c *compactor) newCensus(limit int64) *census {
+	return &census{rules: c.rules(), part: c.part, limit: limit}
+}
+
+// serves reports whether a census has the files that a compactor needs. s may be nil.
+func (s *census) serves(c *compactor) bool {
+	return s != nil && s.part == c.part && s.rules == c.rules()
 }
 
 // A partition has the files of a census with the same partition values.
@@ -61,7 +72,7 @@ type partition struct {
 	parked     []*file
 	exclusions int32 // see [exclusions.changes]
 
-	// For automatic sorts: see [compactor.hasEnoughUnsorted].
+	// For automatic sorts: see [automaticTree.hasEnough].
 	unsortedBytes int64
 	lacksUnsorted bool
 

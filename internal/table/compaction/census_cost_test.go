@@ -46,7 +46,7 @@ type busyTable struct {
 
 func newBusyTable(t testing.TB, s shape, files int, stats checkpoint.StatsForm) *busyTable {
 	l := newBareLog(t, allcases.Seed(), s.order, target)
-	b := &busyTable{poller: &poller{bareLog: l}}
+	b := &busyTable{}
 	var actions []action.Action
 	for n := range files {
 		b.untouched = append(b.untouched, s.file(l, n))
@@ -55,8 +55,9 @@ func newBusyTable(t testing.TB, s shape, files int, stats checkpoint.StatsForm) 
 	l.commit(actions...)
 	l.checkpoint(stats)
 	l.open(live.Options{})
-	b.poll(false)
-	b.poll(true)
+	b.poller = l.newPoller()
+	b.poll(anyFiles)
+	b.poll(lightFiles)
 	return b
 }
 
@@ -77,16 +78,16 @@ type cost struct {
 func (b *busyTable) costOfPolls() (total cost) {
 	for _, add := range b.untouched[:len(b.untouched)/10] {
 		file := subject{partition: live.PartitionKey(add.PartitionValues), path: fileindex.PathHash(add.Path)}
-		b.excluded.add(file, 0, leaf.ErrCorrupt)
+		b.auto.excluded.add(file, 0, leaf.ErrCorrupt)
 	}
 	b.commit(b.newFile("hot", 1))
-	b.poll(false)
+	b.poll(anyFiles)
 	for range 3 * tierFiles {
 		b.write()
 		var before, after runtime.MemStats
 		_, reads := b.bucket.Requests()
 		runtime.ReadMemStats(&before)
-		c, groups := b.poll(false)
+		c, groups := b.poll(anyFiles)
 		runtime.ReadMemStats(&after)
 		_, readsAfter := b.bucket.Requests()
 		total.requests += readsAfter - reads
@@ -155,7 +156,7 @@ func BenchmarkPoll(b *testing.B) {
 					b.StopTimer()
 					table.write()
 					b.StartTimer()
-					c, groups := table.poll(false)
+					c, groups := table.poll(anyFiles)
 					b.StopTimer()
 					for _, g := range groups {
 						table.merge(c, g)
@@ -175,7 +176,7 @@ func TestRewriteBelowUnsortedFilesCostsOnlyItsOwnFiles(t *testing.T) {
 		b.commit(removal(worn), b.marked(worn, 0.5), b.newFile("hot", 1), b.newFile("hot", 1))
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, groups := b.poll(false)
+		_, groups := b.poll(anyFiles)
 		runtime.ReadMemStats(&after)
 		if len(groups) != 1 || groups[0].Files != 3 {
 			t.Fatalf("got %s", textOf(groups))

@@ -83,7 +83,7 @@ func (l *bareLog) merge(c *compactor, g *group) {
 		partition = *value
 	}
 	merged := l.newFile(partition, bytesIn(g.files))
-	if first := 10 * l.random.IntN(100); c.byKey {
+	if first := 10 * l.random.IntN(100); c.order.isKey {
 		l.sorted(merged, first, first+l.random.IntN(30))
 	}
 	actions := []action.Action{merged}
@@ -102,9 +102,9 @@ func (l *bareLog) compare(c *compactor, groups []*group) {
 	}
 	model := &released{c: c}
 	if got, want := textOf(groups), textOf(model.choose(adds)); got != want {
-		l.t.Fatalf("version %d, light %t, %+v:\n%s\nwant\n%s", l.version, c.lightOnly, c.rules(), got, want)
+		l.t.Fatalf("version %d, %T of kind %d, %+v:\n%s\nwant\n%s", l.version, c.policy, c.kind, c.rules(), got, want)
 	}
-	if c.needsCompact && !model.needsCompact {
+	if c.findings.needsCompact && !model.needsCompact {
 		l.t.Fatalf("version %d asks for a call of Compact", l.version)
 	}
 }
@@ -126,13 +126,13 @@ func TestPlansAreThoseOfTheReleasedRules(t *testing.T) {
 				l.checkpoint(checkpoint.StatsForm(r.IntN(4)))
 			}
 			l.open(live.Options{MaxFileBytes: indexBytes})
-			p := &poller{bareLog: l}
+			p := l.newPoller()
 			for range 40 {
 				l.change()
-				c, groups := p.poll(false)
+				c, groups := p.poll(anyFiles)
 				l.compare(c, groups)
 				if partition := c.census.partitions[`"p"="a",`]; partition == nil || !partition.lacksUnsorted {
-					l.compare(p.poll(true))
+					l.compare(p.poll(lightFiles))
 				}
 				for _, g := range groups[:r.IntN(len(groups)+1)] {
 					l.merge(c, g)
@@ -145,7 +145,7 @@ func TestPlansAreThoseOfTheReleasedRules(t *testing.T) {
 				if r.IntN(3) == 0 {
 					o.Where = "p IS NOT NULL"
 				}
-				called := &compactor{part: &part{}, excluded: &exclusions{}}
+				called := newCalled(l.state.Table())
 				l.compare(called, l.plan(called, o))
 			}
 		})

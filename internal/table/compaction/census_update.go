@@ -6,76 +6,18 @@ import (
 	"reflect"
 	"slices"
 	"sync/atomic"
-	"time"
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/labels"
 )
-
-// updateCensus brings the census up to the version of the listing.
-func (c *compactor) updateCensus(ctx context.Context) error {
-	ctx, end := labels.Begin(ctx, labels.Select, c.table.Name, c.txn.Metadata)
-	defer end()
-	c.openCensus()
-	defer c.chargeCensus()
-	s := c.census
-	u := c.newUpdate()
-	err := c.listing.Follow(ctx, &s.cursor, u)
-	if err == nil && slices.ContainsFunc(u.thinned, needsUnsorted) {
-		s.cursor = fileindex.Cursor{}
-		err = c.listing.Follow(ctx, &s.cursor, u)
-		for _, p := range u.thinned { // a full index tells of its overflow last, so a third count would be no better
-			p.lacksUnsorted = !needsUnsorted(p)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	c.part.counted = true
-	if c.part.newest == nil && s.newest.Path != "" {
-		c.part.newest = new(s.newest.ModificationTime)
-		if c.lasting { // a time in the future would make no file look new
-			c.part.newest = new(min(*c.part.newest, time.Now().UnixMilli()))
-		}
-	}
-	return nil
-}
-
-// openCensus begins a new census, unless there is one for the same job.
-func (c *compactor) openCensus() {
-	if c.census == nil && c.lasting {
-		c.census, _ = c.listing.Kept(c.part).(*census)
-	}
-	if s := c.census; s != nil && s.part == c.part && s.rules == c.rules() {
-		return
-	}
-	c.census = &census{rules: c.rules(), part: c.part, limit: censusBytes(c.table.Cache.Work())}
-	if !c.lasting {
-		return
-	}
-	c.census.limit = min(c.census.limit, max(c.listing.Room()/4*3, leastCensusBytes))
-	if c.part.isLast() && c.part.counted { // the table has to be read anyway
-		*c.part = part{}
-	}
-}
-
-// chargeCensus makes the census count against the table's memory. One that outlasts its compaction is left to the
-// index, so that an idle or closed table frees both together.
-func (c *compactor) chargeCensus() {
-	if c.lasting {
-		c.listing.Keep(c.part, c.census, c.census.bytes)
-		return
-	}
-	c.censusLease.Release()
-	c.censusLease = c.table.Cache.Work().Charge(c.census.bytes)
-}
 
 // An update passes the changes of the table on to a census. It implements [fileindex.Follower].
 type update struct {
 	*compactor
+	omits func(*file) bool // the files that no user of the census may choose; nil means none
+
 	getsAll bool         // it is told of all files, or of too many, so it can't keep those of other parts
 	thinned []*partition // which lack unsorted files, and have lost one of the others
 
@@ -87,6 +29,21 @@ type update struct {
 
 func (c *compactor) newUpdate() *update {
 	return &update{compactor: c, known: map[unsafe.Pointer]knownPartition{}}
+}
+
+// follow brings the census up to the version of the listing.
+func (u *update) follow(ctx context.Context) error {
+	s := u.census
+	err := u.listing.Follow(ctx, &s.cursor, u)
+	if err != nil || !slices.ContainsFunc(u.thinned, needsUnsorted) {
+		return err
+	}
+	s.cursor = fileindex.Cursor{}
+	err = u.listing.Follow(ctx, &s.cursor, u)
+	for _, p := range u.thinned { // a full index tells of its overflow last, so a third count would be no better
+		p.lacksUnsorted = !needsUnsorted(p)
+	}
+	return err
 }
 
 func (u *update) Reset() {
@@ -107,7 +64,7 @@ func (u *update) Remove(key uint64) {
 	}
 }
 
-// Choose returns the files for which [compactor.mayChoose] may be true, so that the paths of the others aren't read.
+// Choose returns the files that may count, so that the paths of the others aren't read.
 // It also returns the newest file, unless an earlier call has seen a newer one. If a later commit has removed that
 // file, the census takes an older one for the newest. That does no harm: no file that it chooses is newer.
 func (u *update) Choose(c *storedadds.Columns) (chosen []int) {
@@ -119,31 +76,23 @@ func (u *update) Choose(c *storedadds.Columns) (chosen []int) {
 		}
 	}
 	u.newestChosen.Store(latest) // if calls overlap, a later one may only choose a file more
-	sorts := u.byKey || len(u.sortedBy) > 0
-	small := u.smallBytes()
-	for i, size := range c.Sizes {
-		if sorts || size < small || i == newest || c.Deleted.At(i) != 0 && u.mayPurge(c.Records[i], c.Deleted[i]) {
+	for i := range c.Sizes {
+		if i == newest || u.policy.mayCount(c, i) {
 			chosen = append(chosen, i)
 		}
 	}
 	return chosen
 }
 
-// mayPurge reports whether a plan may choose a large file because of its deleted rows.
-func (u *update) mayPurge(records, deleted int64) bool {
-	f := file{records: records, deleted: deleted}
-	return u.automatic || u.o.Purge || records == storedadds.Unknown || f.deletedShare() > maxDeleted
-}
-
 // NeedsRecords keeps a checkpoint's statistics from being read for files whose rows no rule counts.
 func (u *update) NeedsRecords(c *storedadds.Columns, i int) bool {
-	if !u.byKey && c.Vectors.At(i) == nil {
+	if !u.order.isKey && c.Vectors.At(i) == nil {
 		return false
 	}
 	add := &u.add
 	c.Fill(add, i)
 	f := u.fileWith(add, storedadds.Unknown)
-	return !u.clusteredByOthers(add) && !u.hasEnoughUnsorted(u.census.partitions[u.partitionOf(add).key], &f)
+	return !u.clusteredByOthers(add) && !u.policy.hasEnough(u.census.partitions[u.partitionOf(add).key], &f)
 }
 
 // A knownPartition is what an update has found out about some partition values.
@@ -179,7 +128,7 @@ func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
 	}
 	f := u.fileWith(add, c.Records[i])
 	f.Ref = ref
-	if u.clusteredByOthers(add) || !u.mayChoose(&f) {
+	if u.clusteredByOthers(add) || u.omits != nil && u.omits(&f) || !u.policy.counts(&f) {
 		return
 	}
 	partition := u.partitionOf(add)
@@ -187,10 +136,10 @@ func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
 		return
 	}
 	key := partition.key
-	if !u.belongs(key, &f) {
+	if !u.policy.belongs(u, key, &f) {
 		return
 	}
-	if p := s.partitions[key]; u.hasEnoughUnsorted(p, &f) {
+	if p := s.partitions[key]; u.policy.hasEnough(p, &f) {
 		p.lacksUnsorted = true
 		return
 	}
@@ -219,26 +168,3 @@ func isNewer(a, b *action.Add) bool {
 
 // pathShare is the share of its limit, as a divisor, up to which a census keeps all paths.
 const pathShare = 16
-
-// mayChoose reports whether a plan has to know a file. [update.Choose] must keep all such files, apart from a large one
-// whose deletion vector is empty: writing it again would gain nothing.
-func (c *compactor) mayChoose(f *file) bool {
-	switch {
-	case !c.lasting && c.isLeftToOthers(f): // beside a call of Compact, which has a census of its own
-		return false
-	case c.byKey:
-		return true
-	case c.automatic:
-		return c.wear(f) >= 1 || c.hasTier(f)
-	}
-	return f.small || c.worthPurging(f) || c.isUnclustered(f)
-}
-
-// belongs reports whether a file is the job of this compaction, and of its current part. Automatic compaction takes
-// new files in any part, because they would pile up.
-func (u *update) belongs(partition string, f *file) bool {
-	if u.automatic {
-		return !u.getsAll || u.part.isLater(f) || u.part.has(partition, f)
-	}
-	return u.part.has(partition, f) && (!u.part.isLater(f) || u.made[f.Path])
-}

@@ -122,13 +122,13 @@ func (c *compactor) catchUp(ctx context.Context, groups []*group) (*conflict.Tra
 
 // isWorthCatchingUp polls the log. If that fails, the commit goes ahead, because the committer retries its requests.
 func (c *compactor) isWorthCatchingUp(ctx context.Context, at *conflict.Transaction) bool {
-	if len(c.sortedBy) == 0 && time.Since(c.began) < briefMerge {
+	if !c.order.sorts() && time.Since(c.began) < briefMerge {
 		return false
 	}
 	if c.call.Poll(ctx) != nil {
 		return false
 	}
-	if len(c.sortedBy) > 0 { // even one version may have many marks, which take long to follow
+	if c.order.sorts() { // even one version may have many marks, which take long to follow
 		return true
 	}
 	newest, err := c.call.Begin(ctx)
@@ -155,7 +155,7 @@ func (c *compactor) follow(
 	outcomes := make([]outcome, len(groups))
 	workers, working := errgroup.WithContext(ctx)
 	workers.SetLimit(groupsAtOnce)
-	if len(c.sortedBy) > 0 { // following trails takes memory
+	if c.order.sorts() { // following trails takes memory
 		workers.SetLimit(1)
 	}
 	for i, g := range groups {
@@ -179,7 +179,7 @@ func (c *compactor) follow(
 		c.result.FilesLeft += g.Files
 	}
 	// Changes of rows leave files in the table if they can mark them. So usually another compaction was faster.
-	c.overtaken = len(left) == 0 && c.mayMark()
+	c.setbacks.overtaken = len(left) == 0 && c.mayMark()
 	return left, marks, nil
 }
 
@@ -264,7 +264,8 @@ func (c *compactor) describe(groups []*group) *action.CommitInfo {
 			metrics[name] = sizes[min(quartile*len(sizes)/4, len(sizes)-1)]
 		}
 	}
-	parameters := map[string]string{"predicate": "[]", "zOrderBy": "[]", "auto": strconv.FormatBool(c.automatic)}
+	auto := strconv.FormatBool(c.policy.isAutomatic())
+	parameters := map[string]string{"predicate": "[]", "zOrderBy": "[]", "auto": auto}
 	if c.o.Where != "" {
 		parameters["predicate"] = operation.List(c.o.Where)
 	}

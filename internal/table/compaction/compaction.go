@@ -59,43 +59,86 @@ func workersIn(memory int64) int {
 	return int(min(max(memory/workerBytes, 1), maxWorkers))
 }
 
-// Run merges small files. Its result also tells what was committed before an error. If it has to leave out a file or a
-// partition, it merges the rest, and then returns the reason.
-func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
-	c := &compactor{table: t, excluded: &exclusions{}, part: &part{}}
-	defer func() { c.censusLease.Release() }()
-	if !o.DryRun {
-		place, err := t.AwaitPlace(ctx, budget.Job{Manual: true})
-		if err != nil {
-			return Result{Version: -1}, errtext.Errorf("compacting the table: %w", err)
-		}
-		defer place.Release()
-		c.place = place
-	}
-	result, err := c.run(ctx, o)
-	if c.badOrder != nil {
-		t.Report(c.badOrder)
-	}
-	return result, cmp.Or(err, c.excluded.takeReport())
+// A compactor plans, merges and commits. [Run] and [Auto] decide when it does that, and its policy chooses the files.
+type compactor struct {
+	// Its creator sets these:
+	table        *live.Table
+	place        *budget.Place // may be nil
+	owner        owner
+	choosePolicy func(c *compactor, clusterBy [][]string) policy // calledPolicy or automaticPolicy
+	fixedMemory  bool                                            // the user has chosen o.MemoryBytes
+
+	// Whatever the policy, it keeps to these files:
+	part     *part
+	kind     planKind
+	taken    map[uint64]bool // like made, for the files that another compactor of the process is merging
+	excluded *exclusions
+
+	// begin derives these from the newest version:
+	txn       *conflict.Transaction // as it began
+	began     time.Time             // when txn began
+	listing   fileindex.Listing     // of txn
+	schema    *schema.Table
+	files     *datafile.Table
+	tracked   bool // the table has row tracking
+	clustered bool // the table has clustering columns, whether rows are sorted by them or not
+	o         Options
+	mostFiles int // in one commit
+	order     order
+	policy    policy
+
+	census      *census          // nil before the first count
+	censusLease *budget.Lease    // if the owner is a caller
+	plannedAt   fileindex.Cursor // of the last plan
+	newest      action.Add       // see census
+
+	// The progress of a run:
+	call      *live.Call
+	leased    bool // it holds the lease, so no other process compacts automatically
+	result    Result
+	made      map[uint64]bool // the files that it has committed, by the hashes of their paths
+	merging   int             // the number of groups that are merged at once
+	trailRoom *atomic.Int64   // see trail. Trails outlast the compactor, and must not keep its table alive
+	reporting chan struct{}   // holds a value while progress is in use. No mutex: Options.Progress may make requests
+	progress  Progress
+	setbacks  setbacks
+	findings  findings
 }
 
-func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
+// An owner is what a compactor works for: a [caller], or an [Auto]. The census lives as long as the owner needs it.
+type owner interface {
+	// beginPoll is called before a plan that only decides whether to compact.
+	beginPoll(context.Context, *live.Call) error
+	// updateCensus brings a compactor's census up to the version of its listing.
+	updateCensus(context.Context, *compactor) error
+	// beside returns a compactor for the small files that arrive during the heavy work of another.
+	beside(heavy *compactor) *compactor
+}
+
+// setbacks are what has gone wrong so far, and changes a compactor's next steps.
+type setbacks struct {
+	overtaken bool        // see compactAlone
+	recounted bool        // see errMiscounted
+	refused   atomic.Bool // see isRefused
+}
+
+// findings are what a compactor tells its owner besides the result. They don't affect its own work.
+type findings struct {
+	badOrder     error         // see CheckOrder
+	needsCompact bool          // automatic compaction has left files alone; see plan_disk.go
+	hasBacklog   bool          // see [part.hasBacklog]
+	heavyTime    time.Duration // that heavy groups took
+}
+
+// run does some work as one call on the table.
+func (c *compactor) run(ctx context.Context, work func(context.Context) error) (Result, error) {
 	ctx = c.table.Cleanups.Adopt(ctx)
 	c.result = Result{Version: -1}
 	c.made = map[uint64]bool{}
 	c.reporting = make(chan struct{}, 1)
 	err := c.table.Do(ctx, func(call *live.Call) error {
 		c.call = call
-		if c.current && o.DryRun { // it only decides whether to try, which isn't worth a request
-			call.PassOn()
-		} else if err := call.Poll(ctx); err != nil { // no commit would notice the files that an old version lacks
-			return err
-		}
-		err := c.compact(ctx, o)
-		if err == nil && c.overtaken && c.result.Commits == 0 && !c.automatic {
-			return c.compactAlone(ctx, o)
-		}
-		return err
+		return work(ctx)
 	})
 	if err != nil {
 		err = errtext.Errorf("compacting the table: %w", err)
@@ -103,91 +146,24 @@ func (c *compactor) run(ctx context.Context, o Options) (Result, error) {
 	return c.result, err
 }
 
-// A compactor carries out one compaction.
-type compactor struct {
-	table       *live.Table
-	call        *live.Call
-	place       *budget.Place // may be nil
-	o           Options
-	fixedMemory bool                  // the caller has chosen o.MemoryBytes
-	txn         *conflict.Transaction // as it began
-	schema      *schema.Table
-	files       *datafile.Table
-	tracked     bool  // the table has row tracking
-	clustered   bool  // the table has clustering columns, whether rows are sorted by them or not
-	badOrder    error // see CheckOrder
-	result      Result
-	made        map[uint64]bool // the files that it has committed, by the hashes of their paths
-	merging     int             // the number of groups that are merged at once
+// errStartOver means that another writer has turned on row tracking, so the merged files lack the ids that their rows
+// have got. The groups that weren't committed are no longer in the result.
+var errStartOver = errors.New("row tracking was turned on during the compaction")
 
-	listing     fileindex.Listing // of txn
-	census      *census           // nil before the first count
-	lasting     bool              // the census serves the next compaction, too
-	censusLease *budget.Lease     // unless it is lasting
-	part        *part
-	plannedAt   fileindex.Cursor // of the last plan
-	mostFiles   int              // in one commit
-
-	// If rows are sorted:
-	sortedBy  []*schema.Column
-	byKey     bool          // these columns are the declared key, and not the clustering columns
-	order     string        // see orderName
-	trailRoom *atomic.Int64 // see trail. Trails outlast the compactor, and must not keep its table alive
-
-	automatic bool            // files are chosen as by [Auto]
-	current   bool            // the program's own commits keep the table up to date
-	lightOnly bool            // it leaves files alone that would make a group heavy
-	taken     map[uint64]bool // like made, for the files that another compactor of the process is merging
-	excluded  *exclusions
-	refused   atomic.Bool   // see isRefused
-	newest    action.Add    // see census
-	heavyTime time.Duration // that heavy groups took
-
-	began     time.Time // when txn began
-	overtaken bool      // see compactAlone
-	leased    bool      // it holds the lease, so no other process compacts automatically
-
-	recounted    bool // see errMiscounted
-	hasBacklog   bool // see [part.hasBacklog]
-	needsCompact bool // automatic compaction has left files alone; see plan_disk.go
-
-	reporting chan struct{} // holds a value while progress is in use. No mutex: Options.Progress may make requests
-	progress  Progress
-}
-
-// maxRounds limits how often a call plans. Only sorting new rows shows which large files they overlap, and merging them
-// into these may leave some small files.
-const maxRounds = 3
-
-func (c *compactor) compact(ctx context.Context, o Options) error {
+// compactPart counts the files of the current part, and merges those that the policy chooses.
+func (c *compactor) compactPart(ctx context.Context, o Options) error {
 	if err := c.begin(ctx, o); err != nil {
 		return err
 	}
 	ctx, end := labels.Begin(ctx, labels.Compact, c.table.Name, c.txn.Metadata)
 	defer end()
-	for {
-		if err := c.compactPart(ctx, o); err != nil {
-			return err
-		}
-		if c.automatic || c.part.isLast() { // an Auto moves on between its polls
-			return nil
-		}
-		c.part = new(c.part.next())
-		clear(c.made) // these files are done, although their age puts them into a later part
-		if err := c.begin(ctx, o); err != nil {
-			return err
-		}
-	}
-}
-
-// compactPart merges the files of the census.
-func (c *compactor) compactPart(ctx context.Context, o Options) error {
 	var only map[string]bool
 	for round := 1; ; {
 		groups := c.choose(only)
 		err := c.carryOut(ctx, groups)
-		if !c.tracked && turnsOnRowTracking(err) { // the merged files lack the ids that their rows have got
-			return c.startOver(ctx, o, groups)
+		if !c.tracked && turnsOnRowTracking(err) {
+			c.unplan(groups, func(g *group) bool { return !g.committed })
+			return errStartOver
 		}
 		if errors.Is(err, errMiscounted) {
 			if err := c.countAgain(ctx, o, groups); err != nil {
@@ -198,8 +174,8 @@ func (c *compactor) compactPart(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		again := c.byKey && len(groups) > 0 && !c.automatic && !o.DryRun && c.result.FilesLeft == 0
-		again = again && round < maxRounds
+		mergedAll := len(groups) > 0 && !o.DryRun && c.result.FilesLeft == 0
+		again := mergedAll && round < c.policy.rounds()
 		failed := failedPartitions(groups)
 		switch {
 		case len(failed) > 0: // each failure excludes more, so these rounds end, too
@@ -219,39 +195,12 @@ func (c *compactor) compactPart(ctx context.Context, o Options) error {
 	}
 }
 
-// compactAlone starts over while automatic compactions wait. In a busy table, they would take its small files again.
-// The first attempt doesn't hold them up, because it may take hours, and a few lost files don't harm a large group.
-func (c *compactor) compactAlone(ctx context.Context, o Options) error {
-	release, err := c.table.Turns.AwaitCompactionLease(ctx, c.table.Source.Table)
-	if release == nil {
-		return err
-	}
-	defer release()
-	c.leased = true
-	c.result.Groups = nil
-	c.result.FilesLeft = 0
-	return c.startOver(ctx, o, nil)
-}
-
 // turnsOnRowTracking reports whether an error is a conflict with a commit that has turned on row tracking.
 func turnsOnRowTracking(err error) bool {
 	lost, ok := errors.AsType[*conflict.Conflict](err)
 	return ok && slices.ContainsFunc(lost.Metadata, func(d conflict.Difference) bool {
 		return d.Field == property.RowTracking && strings.EqualFold(d.Now, "true")
 	})
-}
-
-// startOver takes the groups that weren't committed out of the result, and compacts the newest version.
-func (c *compactor) startOver(ctx context.Context, o Options, planned []*group) error {
-	c.unplan(planned, func(g *group) bool { return !g.committed })
-	c.progress = Progress{}
-	if !c.automatic {
-		c.part = &part{}
-	}
-	if err := c.call.Poll(ctx); err != nil {
-		return err
-	}
-	return c.compact(ctx, o)
 }
 
 // unplan takes some groups of the last plan out of the result.
@@ -270,11 +219,10 @@ func (c *compactor) carryOut(ctx context.Context, groups []*group) error {
 		c.result.Groups = append(c.result.Groups, g.Group)
 		c.expect(g.Files, g.Bytes)
 	}
-	c.hasBacklog = slices.ContainsFunc(groups, c.part.hasBacklog)
 	if c.o.DryRun {
 		return c.findDoubted(ctx, groups)
 	}
-	if c.leased && !c.lightOnly && slices.ContainsFunc(groups, func(g *group) bool { return c.isHeavy(g.Bytes) }) {
+	if c.leased && c.isHeavyWork(groups) {
 		defer c.beginHeavyWork(ctx, groups)()
 	}
 	for isFirst := true; len(groups) > 0; isFirst = false {
@@ -299,9 +247,7 @@ func (c *compactor) inOneCommit(groups []*group) int {
 	for i, g := range groups {
 		bytes += g.Bytes
 		files += g.Files
-		if c.automatic && len(c.sortedBy) > 0 { // trails stay until the commit
-			disk += diskBytes(g.files, c.o.MemoryBytes/int64(c.o.Workers))
-		}
+		disk += c.policy.limitedDisk(g)
 		if i > 0 && (bytes > c.o.CommitBytes || disk > autoDiskBytes || files > c.mostFiles) {
 			return i
 		}
@@ -335,7 +281,7 @@ func (c *compactor) mergeAndCommit(ctx context.Context, groups []*group) (err er
 	c.merging = min(c.o.Workers, len(groups))
 	share := memory / int64(c.merging)
 	merge := c.merge
-	if len(c.sortedBy) > 0 {
+	if c.order.sorts() {
 		merge = func(ctx context.Context, g *group) error { return c.sort(ctx, g, share) }
 	}
 	workers, merging := errgroup.WithContext(ctx)
@@ -373,6 +319,20 @@ func (c *compactor) reserve(groups []*group) (_ *budget.Lease, memory int64) {
 		return lease, granted
 	}
 	return lease, c.o.MemoryBytes
+}
+
+// memoryFor estimates what merging some groups takes of the budget. The caches drop that much, so the frequent merges
+// of a few small files must not claim all that they are allowed.
+func (c *compactor) memoryFor(groups []*group) int64 {
+	const expansion = 8 // for a file, its decoded rows, and its copy
+	var bytes float64
+	for _, g := range groups {
+		for _, add := range g.sources {
+			f := c.fileOf(add)
+			bytes += expansion*float64(f.bytes()) + sortBytes*float64(f.rows())
+		}
+	}
+	return int64(min(bytes, float64(c.o.MemoryBytes)))
 }
 
 // discard deletes the files of groups that were not committed.

@@ -4,6 +4,14 @@
 //
 // Programs call it as github.com/deltaskip/deltaskip.Table.Compact.
 //
+// These files say when a compactor runs, and what it merges:
+//
+//	call.go        a call of Compact, which works through the whole table
+//	auto.go        automatic compaction, which polls after commits, and merges what is due
+//	beside.go      the automatic compaction of small files beside the heavy work of either
+//	policy.go      which files count and how they are grouped, for each of them, with and without a key
+//	compaction.go  the steps that they share
+//
 // A plan needs a few columns of each file, and a merge the whole adds of few files:
 //
 //	census.go         the files that a plan may choose, and the partitions in which it has to look

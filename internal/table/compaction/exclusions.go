@@ -191,7 +191,7 @@ func (c *compactor) excludeDoubted(groups []*group, paths []string, err error) (
 
 // findDoubted makes a dry run exclude the files that the commit would.
 func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
-	if c.automatic || !c.txn.MayHaveStrays() { // a poll only decides whether to try
+	if !c.txn.MayHaveStrays() {
 		return nil
 	}
 	for len(groups) > 0 {
@@ -221,13 +221,13 @@ func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
 func (c *compactor) excludeRefused(g *group, err error) {
 	const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
 	c.excluded.add(subject{partition: g.partition}, 0, errtext.Errorf(text, g.sources[0].Path, err))
-	c.refused.Store(true)
+	c.setbacks.refused.Store(true)
 }
 
 // isRefused excludes a group's partition if the store refuses an empty file in it. A merge would find that out only
 // after reading its sources. The test begins after a refused partition, and ends with the first one that isn't.
 func (c *compactor) isRefused(ctx context.Context, g *group) bool {
-	if !c.refused.Load() {
+	if !c.setbacks.refused.Load() {
 		return false
 	}
 	// It is named like the output, so that the same permissions apply, and a vacuum deletes it if it stays.
@@ -238,7 +238,7 @@ func (c *compactor) isRefused(ctx context.Context, g *group) bool {
 		c.excludeRefused(g, err)
 		return true
 	}
-	c.refused.Store(false)
+	c.setbacks.refused.Store(false)
 	cleanup.Run(ctx, func(ctx context.Context) { _ = store.Delete(ctx, name) })
 	return false
 }

@@ -49,11 +49,11 @@ func (c *compactor) fileWith(add *action.Add, records int64) file {
 	f.marked = add.DeletionVector != nil
 	f.small = c.isSmall(add)
 	f.records = max(records, 0)
-	if s, sorted := spanOf(add, c.order); sorted {
+	if s, sorted := spanOf(add, c.order.name); sorted {
 		f.sorted = true
 		f.details = &details{span: s}
 	}
-	f.large = c.byKey && f.sorted && f.size >= c.o.TargetBytes/8*3
+	f.large = c.order.isKey && f.sorted && f.size >= c.o.TargetBytes/8*3
 	if f.marked {
 		f.keepPath(add.Path)
 	}

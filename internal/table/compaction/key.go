@@ -80,7 +80,7 @@ func appendKey(dst []byte, columns []keyColumn, row int) []byte {
 				dst[len(dst)-1] = 2
 			}
 		default:
-			panic(fmt.Sprintf("a key of the type %s", column.values.DataType())) // chooseOrder allows none
+			panic(fmt.Sprintf("a key of the type %s", column.values.DataType())) // no order has one
 		}
 	}
 	return dst

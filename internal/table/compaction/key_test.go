@@ -118,7 +118,11 @@ func TestPlanSorted(t *testing.T) {
 		{"more if many rows are above", []string{"a-f 64 30", "g-m 64", "n-z 64 10", "a-z 16"}, true,
 			`[0 2 3] ["" "g" "m\x00" ""]`},
 	} {
-		c := &compactor{o: Options{TargetBytes: target}, automatic: tt.automatic, byKey: true, order: "order"}
+		c := &compactor{o: Options{TargetBytes: target}, order: order{name: "order", isKey: true}}
+		c.policy = calledTree{called{c}}
+		if tt.automatic {
+			c.policy = automaticTree{automatic{c}}
+		}
 		c.table = live.NewTable(nil, rows.Source{}, nil, nil)
 		var files []*action.Add
 		for i, text := range tt.files {
@@ -130,7 +134,7 @@ func TestPlanSorted(t *testing.T) {
 				f.DeletionVector = &action.DeletionVector{Cardinality: deleted}
 			}
 			if s.first != "?" {
-				tagSorted(f, c.order, s)
+				tagSorted(f, c.order.name, s)
 			}
 			files = append(files, f)
 		}

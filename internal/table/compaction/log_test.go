@@ -177,20 +177,21 @@ func removal(add *action.Add) action.Action { return add.Removal(new(int64(1)), 
 // A poller plans again and again, as an [Auto] does.
 type poller struct {
 	*bareLog
-	part     part
-	excluded exclusions
+	auto *Auto
 }
 
+// newPoller returns a poller of the open table.
+func (l *bareLog) newPoller() *poller { return &poller{bareLog: l, auto: NewAuto(l.state.Table())} }
+
 // poll returns a compactor with its plan.
-func (p *poller) poll(lightOnly bool) (*compactor, []*group) {
-	p.excluded.expire()
-	c := &compactor{automatic: true, lasting: true, lightOnly: lightOnly, part: &p.part, excluded: &p.excluded}
+func (p *poller) poll(kind planKind) (*compactor, []*group) {
+	p.auto.excluded.expire()
+	c := p.auto.newCompactor(kind)
 	return c, p.plan(c, Options{})
 }
 
 // plan returns the first plan of a compactor, with the sources of its groups.
 func (l *bareLog) plan(c *compactor, o Options) (groups []*group) {
-	c.table = l.state.Table()
 	err := c.table.Do(l.t.Context(), func(call *live.Call) (err error) {
 		call.PassOn()
 		c.call = call
@@ -229,10 +230,14 @@ func textOf[G fmt.Stringer](groups []G) string {
 }
 
 // planOf returns the plan for some files of one partition, without a table. Its groups have their sources.
+// Without a policy, it packs the files.
 func (c *compactor) planOf(adds ...*action.Add) []*group {
 	c.part = cmp.Or(c.part, &part{})
 	c.schema = cmp.Or(c.schema, &schema.Table{})
 	c.excluded = &exclusions{}
+	if c.policy == nil {
+		c.policy = packing{called{c}}
+	}
 	c.mostFiles = commitFiles(nil)
 	c.census = &census{limit: censusBytes(nil)}
 	if err := fileindex.Whole(adds).Follow(context.Background(), &c.census.cursor, c.newUpdate()); err != nil {

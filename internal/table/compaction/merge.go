@@ -91,7 +91,7 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 			return in, fmt.Errorf("reading %s: %w", f.Path, err)
 		}
 		// Copying reads the vector by itself, but would wait for one after the other unless they are in the cache.
-		if len(c.sortedBy) > 0 || c.table.Cache != nil && !logstore.IsLocal(c.table.Source.Table) {
+		if c.order.sorts() || c.table.Cache != nil && !logstore.IsLocal(c.table.Source.Table) {
 			in.deleted, err = c.vectorOf(ctx, f)
 		}
 		return in, err

@@ -12,27 +12,30 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// chooseOrder decides how rows are sorted. A declared key takes precedence over clustering columns.
-func (c *compactor) chooseOrder(clusterBy [][]string) {
-	c.sortedBy = nil
-	c.byKey = false
-	c.clustered = len(clusterBy) > 0
-	c.badOrder = CheckOrder(c.schema, clusterBy)
-	switch keys := declared.SortedBy(c.schema); {
-	case c.o.KeepOrder:
-	case len(keys) > 0:
-		c.sortedBy = keys
-		c.byKey = true
-		c.order = orderName(keys)
-	case !c.automatic:
-		c.sortedBy, c.badOrder = clusteringColumns(c.schema, clusterBy)
-		// If these columns become the key, the files have to be written again, because a key needs small pages.
-		c.order = "clustered-" + orderName(c.sortedBy)
-		if _, err := declared.Parse(c.schema); err != nil {
-			c.badOrder = errtext.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
-				declared.Property, err)
-		}
+// An order says how a compaction sorts rows. With the zero order, rows keep theirs.
+type order struct {
+	columns []*schema.Column
+	name    string // see orderName
+	isKey   bool   // the columns are the declared key, and not the clustering columns
+}
+
+func (o order) sorts() bool { return len(o.columns) > 0 }
+
+// keyOrder returns the order of a table's declared key.
+func keyOrder(t *schema.Table) order {
+	keys := declared.SortedBy(t)
+	return order{columns: keys, name: orderName(keys), isKey: true}
+}
+
+// clusteringOrder returns the order of a table without a valid key. It is usable even with a warning.
+func clusteringOrder(t *schema.Table, clusterBy [][]string) (_ order, warning error) {
+	columns, warning := clusteringColumns(t, clusterBy)
+	if _, err := declared.Parse(t); err != nil {
+		warning = errtext.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
+			declared.Property, err)
 	}
+	// If these columns become the key, the files have to be written again, because a key needs small pages.
+	return order{columns: columns, name: "clustered-" + orderName(columns)}, warning
 }
 
 // clusteringColumns returns the columns with the given physical names.

@@ -92,6 +92,15 @@ func (p *part) endAt(end position) {
 	}
 }
 
+// noteCount is called after a census has counted the part. At the first count, the newest file decides which files are
+// later, unless it is newer than latest.
+func (p *part) noteCount(s *census, latest int64) {
+	p.counted = true
+	if p.newest == nil && s.newest.Path != "" {
+		p.newest = new(min(s.newest.ModificationTime, latest))
+	}
+}
+
 // isLater reports whether a file has arrived after the first count. A job that took those might never end.
 func (p *part) isLater(f *file) bool { return p.newest != nil && f.modified > *p.newest }
 

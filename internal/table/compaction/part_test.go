@@ -77,10 +77,10 @@ func TestCensusStaysWithinItsLimit(t *testing.T) {
 	LimitMemory(t, limit, 100)
 	l := newBareLog(t, allcases.Seed(), keyed, target)
 	l.open(live.Options{})
-	p := &poller{bareLog: l}
+	p := l.newPoller()
 	for range 3 { // the first count reads the table, and the others follow commits
 		l.backlog(1000)
-		c, _ := p.poll(false)
+		c, _ := p.poll(anyFiles)
 		var bytes int64
 		for key, partition := range c.census.partitions {
 			bytes += partitionBytes + int64(len(key))
@@ -88,7 +88,7 @@ func TestCensusStaysWithinItsLimit(t *testing.T) {
 				bytes += f.memory()
 			}
 		}
-		if bytes != c.census.bytes || bytes > limit || len(c.census.files) == 0 || p.part.isLast() {
+		if bytes != c.census.bytes || bytes > limit || len(c.census.files) == 0 || p.auto.part.isLast() {
 			t.Errorf("%d files take %d bytes, and count as %d", len(c.census.files), bytes, c.census.bytes)
 		}
 	}
@@ -104,16 +104,16 @@ func TestRewriteInAPartKeepsToItsOwnKeys(t *testing.T) {
 	}
 	l.commit(large...)
 	l.open(live.Options{})
-	p := &poller{bareLog: l}
-	p.poll(false)
+	p := l.newPoller()
+	p.poll(anyFiles)
 	l.commit(l.sorted(l.newFile("a", target/4), 0, 100), l.sorted(l.newFile("a", target/4), 0, 10_000))
-	if _, groups := p.poll(false); len(groups) > 0 {
+	if _, groups := p.poll(anyFiles); len(groups) > 0 {
 		t.Fatalf("a few recent rows have outgrown the large files: %s", textOf(groups))
 	}
 	old := large[len(large)-1].(*action.Add)
 	l.commit(removal(old), l.marked(old, 0.5))
-	c, groups := p.poll(false)
-	own, _ := spanOf(old, c.order)
+	c, groups := p.poll(anyFiles)
+	own, _ := spanOf(old, c.order.name)
 	if len(groups) != 1 || len(groups[0].regions) != 1 {
 		t.Fatalf("got %s", textOf(groups))
 	}
@@ -144,7 +144,7 @@ func TestFilesOfOneAgeKeepTheirOrderWithoutPaths(t *testing.T) {
 	}
 	l.commit(adds...)
 	l.open(live.Options{})
-	groups := l.plan(&compactor{part: &part{}, excluded: &exclusions{}}, Options{})
+	groups := l.plan(newCalled(l.state.Table()), Options{})
 	if got, want := textOf(groups), (&group{sources: l.adds()}).String(); got != want {
 		t.Errorf("got %.200s\nwant %.200s", got, want)
 	}
@@ -160,7 +160,7 @@ func TestLastingCensusKeepsToTheLimitOfTheIndex(t *testing.T) {
 	l.commit(adds...)
 	l.checkpoint(checkpoint.StatsAsStruct)
 	l.open(live.Options{MaxFileBytes: limit})
-	if c, _ := (&poller{bareLog: l}).poll(false); c.census.bytes > limit || c.census.bytes < limit/2 {
+	if c, _ := l.newPoller().poll(anyFiles); c.census.bytes > limit || c.census.bytes < limit/2 {
 		t.Errorf("the census takes %d bytes", c.census.bytes)
 	}
 }

@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,23 +59,15 @@ func (c *compactor) choose(only map[string]bool) []*group {
 			c.census.unsettle(p)
 		}
 	}
-	kind := anyFiles
-	if c.lightOnly {
-		kind = lightFiles
-	}
-	return c.census.plan(kind, only, func(p *partition) []*group {
+	groups := c.census.plan(c.kind, only, func(p *partition) []*group {
 		if changes := c.excluded.changes(p.key); changes != p.exclusions {
 			p.exclusions = changes
 			p.relist(c.isExcluded)
 		}
-		switch {
-		case c.byKey:
-			return c.planSorted(p)
-		case c.automatic:
-			return c.planAutomatic(c.available(p, p.all()))
-		}
-		return c.split(c.available(p, p.all()))
+		return c.policy.groups(p)
 	})
+	c.findings.hasBacklog = slices.ContainsFunc(groups, c.part.hasBacklog)
+	return groups
 }
 
 func (c *compactor) isExcluded(f *file) bool { return c.excluded.has(f.partition.key, f.Path) }
@@ -86,7 +79,7 @@ func (c *compactor) available(p *partition, files []*file) []*file {
 
 // isLeftToOthers reports whether a file is the job of heavy work.
 func (c *compactor) isLeftToOthers(f *file) bool {
-	return c.taken[f.Path] || c.lightOnly && c.isHeavy(f.size)
+	return c.taken[f.Path] || c.kind == lightFiles && c.isHeavy(f.size)
 }
 
 // maxDeleted is the share of deleted rows from which on a file is written again without them, even if it is large.
@@ -97,7 +90,7 @@ const maxDeleted = 0.05
 // sources come whole and compress better together. Without a margin, each call would rewrite them to add a few rows.
 func (c *compactor) isSmall(f *action.Add) bool {
 	size := f.Size
-	if target := f.Tags[fullTag]; target != nil && len(c.sortedBy) > 0 {
+	if target := f.Tags[fullTag]; target != nil && c.order.sorts() {
 		size = max(size, bytesOf(*target))
 	}
 	return size < c.smallBytes()
@@ -111,7 +104,7 @@ func (c *compactor) smallBytes() int64 { return c.o.TargetBytes / 4 * 3 }
 const fullTag = "deltaskip.full"
 
 // isUnclustered reports whether a file has yet to be sorted by the clustering columns.
-func (c *compactor) isUnclustered(f *file) bool { return len(c.sortedBy) > 0 && !f.sorted }
+func (c *compactor) isUnclustered(f *file) bool { return c.order.sorts() && !f.sorted }
 
 // worthClustering reports whether files are sorted even if they don't get fewer. One small file would keep its range.
 func (c *compactor) worthClustering(files []*file) bool {
@@ -120,39 +113,37 @@ func (c *compactor) worthClustering(files []*file) bool {
 
 // split splits the files of a partition into groups that are worth merging. They have old files before new ones,
 // and share the memory of the list.
-func (c *compactor) split(files []*file) (groups []*group) {
-	// The last group of a divided partition goes to the next part. So a call has the groups that it would have in one.
-	carriesOn := !c.automatic && len(files) > 0 && c.part.leavesRest(files[0].partition.key)
-	if carriesOn {
-		slices.SortFunc(files, byPosition)
-	} else {
-		sortByAge(files)
-	}
+func (c *compactor) split(files []*file) []*group {
+	sortByAge(files)
+	groups, rest := c.fillGroups(files)
+	return c.appendIfWorthMerging(groups, rest)
+}
+
+// fillGroups puts consecutive files into groups. It returns the full groups that are worth merging, and the files of
+// the last group, which may have room for more.
+func (c *compactor) fillGroups(files []*file) (groups []*group, rest []*file) {
 	most := c.o.TargetBytes
-	if len(c.sortedBy) > 0 { // sorted together, rows are spread over several files, each with a range of its own
+	if c.order.sorts() { // sorted together, rows are spread over several files, each with a range of its own
 		most = max(most, c.o.CommitBytes/int64(c.o.Workers))
 	}
-	var sources []*file
 	var live int64
-	finish := func() {
-		after := int((live + c.o.TargetBytes - 1) / c.o.TargetBytes)
-		if len(sources) > max(after, 1) || slices.ContainsFunc(sources, c.worthPurging) || c.worthClustering(sources) {
-			groups = append(groups, newGroup(sources...))
-		}
-		sources, live = nil, 0
-	}
 	for i, f := range files {
 		size := f.bytes()
-		if live+size > most && len(sources) > 0 || len(sources) == c.mostFiles {
-			finish()
+		if live+size > most && len(rest) > 0 || len(rest) == c.mostFiles {
+			groups = c.appendIfWorthMerging(groups, rest)
+			rest, live = nil, 0
 		}
-		sources = slices.Clip(files[i-len(sources) : i+1])
+		rest = slices.Clip(files[i-len(rest) : i+1])
 		live += size
 	}
-	if carriesOn && sources[0] != files[0] {
-		c.part.endAt(positionOf(sources[0].partition.key, sources[0]))
-	} else {
-		finish()
+	return groups, rest
+}
+
+// appendIfWorthMerging appends the group of some files if they get fewer, or are purged or clustered.
+func (c *compactor) appendIfWorthMerging(groups []*group, files []*file) []*group {
+	after := int((bytesIn(files) + c.o.TargetBytes - 1) / c.o.TargetBytes)
+	if len(files) > max(after, 1) || slices.ContainsFunc(files, c.worthPurging) || c.worthClustering(files) {
+		return append(groups, newGroup(files...))
 	}
 	return groups
 }
@@ -161,6 +152,28 @@ func (c *compactor) split(files []*file) (groups []*group) {
 // compaction doesn't purge its own files, because writers would never let it end.
 func (c *compactor) worthPurging(f *file) bool {
 	return (f.deletedShare() > maxDeleted || c.o.Purge && f.deleted > 0) && !c.made[f.Path]
+}
+
+// heavilyMarked is the share of deleted rows from which a file is worn out, however little its vectors have cost.
+// Scans still download those rows, which are then a third on top of the live ones. The rewrite copies three rows
+// for each that it drops. At maxDeleted it would copy nineteen, too many for work that nobody has asked for.
+const heavilyMarked = 0.25
+
+// wear returns 1 or more if a file should be written again without its deleted rows.
+//
+// A version writes the whole vector of each file that it marks, at 2 bytes a row. Take N rows of r bytes, B changes in
+// a version, and files that are rewritten when the share a of their rows is marked. A change then costs a·N/B bytes of
+// vectors, and r/a bytes of rewriting. The sum is least at a = √(r·B/N), where both are equal. So a file is worn out
+// when its vectors have cost as much as its size. That needs no estimate of B, and also holds for skewed keys.
+//
+// Files that were written together would wear out together. So each has a limit of its own, between half and one and a
+// half times its size, which adds at most 6 % to the cost.
+func (c *compactor) wear(f *file) float64 {
+	if f.size < smallestTier || !f.marked {
+		return 0
+	}
+	limit := float64(f.size) * (0.5 + float64(crc32.ChecksumIEEE([]byte(f.path)))/(1<<32))
+	return max(float64(c.table.Vectors.Of(f.path))/limit, f.deletedShare()/heavilyMarked)
 }
 
 // bytesOf parses a size such as 104857600 or 100mb. It returns 0 if the text is no size.

@@ -56,7 +56,7 @@ func (t *tree) planAutomatic() *group {
 		g = cmp.Or(t.mergeRecent(), step)
 	}
 	if g == nil && t.oversized {
-		t.needsCompact = true
+		t.findings.needsCompact = true
 	}
 	return g
 }
@@ -68,16 +68,9 @@ func (t *tree) withoutOversized(unsorted []*file) []*file {
 		return tooMany && t.worthSorting(f) || spillBytes(f) > autoDiskBytes/2 // the other half is for its group
 	})
 	if len(oversized) > 0 {
-		t.needsCompact = true
+		t.findings.needsCompact = true
 	}
 	return others
-}
-
-// hasEnoughUnsorted reports whether a census can do without a file, because the partition's other files show that
-// withoutOversized leaves it alone. A table of another engine may have millions of such files. The margin lets some
-// files go before the census has to read the table again. p may be nil.
-func (c *compactor) hasEnoughUnsorted(p *partition, f *file) bool {
-	return c.automatic && c.byKey && p != nil && p.unsortedBytes > maxUnsortedBytes/4*5 && c.worthSorting(f)
 }
 
 // needsUnsorted reports whether a partition is below maxUnsortedBytes again. A plan then needs all its unsorted files.

@@ -28,7 +28,8 @@ const (
 )
 
 func newModel() *model {
-	c := &compactor{table: live.NewTable(nil, rows.Source{}, nil, nil), automatic: true, byKey: true, order: "order"}
+	c := &compactor{table: live.NewTable(nil, rows.Source{}, nil, nil), order: order{name: "order", isKey: true}}
+	c.policy = automaticTree{automatic{c}}
 	c.o = Options{TargetBytes: 64 << 20, MemoryBytes: autoMemory, Workers: 4, CommitBytes: 4 << 30}
 	return &model{compactor: c, random: rand.New(rand.NewPCG(1, 2)), keys: map[*action.Add][]string{}}
 }
@@ -59,7 +60,7 @@ func (m *model) addRun(keys []string) {
 		if n > fileKeys*3/2 {
 			n = fileKeys
 		}
-		tagSorted(m.add(keys[:n]), m.order, span{keys[0], keys[n-1]})
+		tagSorted(m.add(keys[:n]), m.order.name, span{keys[0], keys[n-1]})
 		keys = keys[n:]
 	}
 }
@@ -116,8 +117,8 @@ func TestAutomaticSortTakesUnsortedFilesInSteps(t *testing.T) {
 				m.add(m.newKeys(c.keys))
 			}
 			most := m.settle(t)
-			if m.needsCompact != c.needsCompact || most > autoDiskBytes || (m.written == 0) != c.needsCompact {
-				t.Fatalf("%d bytes on the disk, %d written; needs Compact: %t", most, m.written, m.needsCompact)
+			if m.findings.needsCompact != c.needsCompact || most > autoDiskBytes || (m.written == 0) != c.needsCompact {
+				t.Fatalf("%d bytes on the disk, %d written; needs Compact: %t", most, m.written, m.findings.needsCompact)
 			}
 			if c.needsCompact {
 				return
@@ -152,8 +153,8 @@ func TestAutomaticRewriteShrinksOnlyIfItMust(t *testing.T) {
 		}
 		most := m.settle(t)
 		worn := slices.ContainsFunc(m.files, func(f *action.Add) bool { return f.DeletionVector != nil })
-		if most > autoDiskBytes || worn || m.needsCompact {
-			t.Errorf("%d keys: %d bytes on the disk; worn: %t; needs Compact: %t", keys, most, worn, m.needsCompact)
+		if most > autoDiskBytes || worn || m.findings.needsCompact {
+			t.Errorf("%d keys: %d bytes on the disk; worn: %t; needs Compact: %t", keys, most, worn, m.findings.needsCompact)
 		}
 	}
 }
@@ -165,14 +166,13 @@ func TestRunsTooLargeToMergeAskForCompact(t *testing.T) {
 	for range recentRuns {
 		m.addRun(m.newKeys(500))
 	}
-	if most := m.settle(t); most > autoDiskBytes || !m.needsCompact {
-		t.Errorf("%d bytes on the disk; needs Compact: %t", most, m.needsCompact)
+	if most := m.settle(t); most > autoDiskBytes || !m.findings.needsCompact {
+		t.Errorf("%d bytes on the disk; needs Compact: %t", most, m.findings.needsCompact)
 	}
 }
 
 func TestPartitionsShareTheDisk(t *testing.T) {
 	m := newModel()
-	m.sortedBy = append(m.sortedBy, nil)
 	m.mostFiles = commitFiles(nil)
 	var groups []*group
 	for range 10 {

@@ -43,19 +43,6 @@ type tree struct {
 	oversized bool // a group that was due didn't fit into the temporary folder
 }
 
-// planSorted plans a partition of a table with a declared key. That gives one group at most, unless one commit can't
-// take its files.
-func (c *compactor) planSorted(p *partition) []*group {
-	t := c.treeOf(p)
-	if !c.automatic {
-		return t.planCalledInParts()
-	}
-	if g := t.planAutomatic(); g != nil {
-		return []*group{g}
-	}
-	return nil
-}
-
 func (c *compactor) treeOf(p *partition) *tree {
 	t := &tree{compactor: c, partial: !c.part.hasWhole(p.key)}
 	if p.large != nil {
@@ -63,7 +50,7 @@ func (c *compactor) treeOf(p *partition) *tree {
 	}
 	small := slices.Clone(p.files)
 	switch {
-	case p.large == nil || c.lightOnly: // large files are heavy
+	case p.large == nil || c.kind == lightFiles: // large files are heavy
 		small = c.available(p, small)
 	case c.excluded.limits(p.key):
 		var large []*file

@@ -41,12 +41,12 @@ func TestPlan(t *testing.T) {
 		c := &compactor{o: Options{TargetBytes: 100, CommitBytes: 1 << 20, Workers: 1}}
 		c.o.Purge = strings.HasSuffix(tt.name, "purged")
 		if tt.sorted {
-			c.sortedBy = append(c.sortedBy, nil)
+			c.order.columns = append(c.order.columns, nil)
 		}
 		for i, f := range tt.files {
 			f.ModificationTime = int64(i)
 			if strings.HasPrefix(tt.name, "sorted") {
-				tagSorted(f, c.order, span{})
+				tagSorted(f, c.order.name, span{})
 			}
 		}
 		var got []string

@@ -41,11 +41,11 @@ func (r *released) choose(adds []*action.Add) (groups []*wholeGroup) {
 	c := r.c
 	partitions := map[string][]*wholeFile{}
 	for _, add := range adds {
-		if c.lightOnly && c.isHeavy(add.Size) || c.clusteredByOthers(add) {
+		if c.kind == lightFiles && c.isHeavy(add.Size) || c.clusteredByOthers(add) {
 			continue
 		}
 		f := &wholeFile{Add: add}
-		f.span, f.sorted = spanOf(add, c.order)
+		f.span, f.sorted = spanOf(add, c.order.name)
 		records, _ := colstats.Statistics(add.Stats).NumRecords()
 		f.rows = max(records-deletedRows(add), 0)
 		if records > 0 {
@@ -57,9 +57,9 @@ func (r *released) choose(adds []*action.Add) (groups []*wholeGroup) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(partitions)) {
 		switch files := partitions[key]; {
-		case c.byKey:
+		case c.order.isKey:
 			groups = append(groups, r.planSorted(files))
-		case c.automatic:
+		case c.policy.isAutomatic():
 			groups = append(groups, r.planTiers(files)...)
 		default:
 			files, _ = keep(files, func(f *wholeFile) bool {
@@ -99,7 +99,7 @@ func (r *released) worthPurging(f *wholeFile) bool {
 	return f.deletedShare > maxDeleted || r.c.o.Purge && deletedRows(f.Add) > 0
 }
 
-func (r *released) isUnclustered(f *wholeFile) bool { return len(r.c.sortedBy) > 0 && !f.sorted }
+func (r *released) isUnclustered(f *wholeFile) bool { return r.c.order.sorts() && !f.sorted }
 
 func (r *released) isLarge(f *wholeFile) bool { return f.sorted && f.Size >= r.c.o.TargetBytes/8*3 }
 
@@ -118,7 +118,7 @@ func (r *released) wear(f *wholeFile) float64 {
 func (r *released) split(files []*wholeFile) (groups []*wholeGroup) {
 	o := r.c.o
 	most := o.TargetBytes
-	if len(r.c.sortedBy) > 0 {
+	if r.c.order.sorts() {
 		most = max(most, o.CommitBytes/int64(o.Workers))
 	}
 	var sources []*wholeFile
@@ -209,7 +209,7 @@ func (r *released) planSorted(files []*wholeFile) *wholeGroup {
 	t.large, t.recent = heaviestWholeRun(large)
 	t.recent = append(t.recent, small...)
 	r.oversized = false
-	if r.c.automatic {
+	if r.c.policy.isAutomatic() {
 		return t.planAutomatic()
 	}
 	chosen, _ := keep(t.large, t.worthPurging)

@@ -251,8 +251,8 @@ func (s *sorter) read(source rows.Source, add *action.Add) iter.Seq2[batch, erro
 
 // keyColumns returns the columns by which rows are sorted.
 func (s *sorter) keyColumns(b batch) []keyColumn {
-	columns := make([]keyColumn, len(s.sortedBy))
-	for i, c := range s.sortedBy {
+	columns := make([]keyColumn, len(s.order.columns))
+	for i, c := range s.order.columns {
 		column := keyColumn{values: b.columns[b.schema.FieldIndices(c.Path[0])[0]]}
 		for _, name := range c.Path[1:] {
 			parent := column.values.(*array.Struct)

@@ -168,8 +168,8 @@ func (o *output) finish(s *series) error {
 	}
 	add := adds[0] // the writer has no limit of size
 	add.DataChange = false
-	tagSorted(add, o.order, span{string(boundOf(s.first)), string(boundOf(s.last))})
-	if full && !o.byKey && o.isSmall(add) {
+	tagSorted(add, o.order.name, span{string(boundOf(s.first)), string(boundOf(s.last))})
+	if full && !o.order.isKey && o.isSmall(add) {
 		add.Tags[fullTag] = new(strconv.FormatInt(o.o.TargetBytes, 10))
 	}
 	o.g.adds = append(o.g.adds, add)

@@ -39,7 +39,7 @@ func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bo
 	sources := make([][]*action.Add, len(groups))
 	for i, g := range groups {
 		sources[i] = c.sourcesOf(g, byPath)
-		if len(sources[i]) < g.Files && isFirst && !c.recounted {
+		if len(sources[i]) < g.Files && isFirst && !c.setbacks.recounted {
 			return nil, errMiscounted
 		}
 	}
@@ -64,7 +64,7 @@ var errMiscounted = errors.New("the census has a file that the table lacks")
 
 // countAgain drops a plan after errMiscounted. A compactor does that once.
 func (c *compactor) countAgain(ctx context.Context, o Options, planned []*group) error {
-	c.recounted = true
+	c.setbacks.recounted = true
 	c.unplan(planned, func(*group) bool { return true })
 	for _, g := range planned {
 		c.expect(-g.Files, -g.Bytes)

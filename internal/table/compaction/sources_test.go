@@ -36,7 +36,7 @@ func TestLaterCommitReadsTheNewestVersionOnlyWithTheSameDefinition(t *testing.T)
 	l := newBareLog(t, 1, unordered, target)
 	l.commit(l.newFile("a", 1), l.newFile("a", 1))
 	l.open(live.Options{})
-	c := &compactor{part: &part{}, excluded: &exclusions{}}
+	c := newCalled(l.state.Table())
 	groups := l.plan(c, Options{})
 	l.commit(l.newFile("b", 1))
 	check(c.loadSources(t.Context(), groups, false))
