@@ -30,7 +30,8 @@ type Need struct {
 	Removes bool
 }
 
-// MayBeTrimmed reports whether an add may lack statistics that the log has.
+// MayBeTrimmed reports whether an add may lack statistics that the log has. It is true for each trimmed add, because
+// trimming it again changes nothing. It is also true if the log has no more than that, which only costs a selection.
 func MayBeTrimmed(f params.File) bool { return f.Stats == onlyRows(f.Stats) }
 
 // A PartVisitor is like a [fileindex.PartVisitor].
