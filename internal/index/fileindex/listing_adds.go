@@ -17,7 +17,7 @@ import (
 func (l *listing) Adds(ctx context.Context, cursor Cursor, files []Ref) (adds []*action.Add, _ error) {
 	x := l.index
 	wanted := newNamed(cursor, files)
-	matches, err := x.selectInMemory(ctx, query{Version: l.at, program: l.program, named: wanted})
+	matches, err := x.selectInMemory(ctx, query{Version: l.at, program: l.program, finder: wanted})
 	for _, m := range matches {
 		adds = append(adds, m.Add)
 	}
@@ -62,6 +62,18 @@ func newNamed(cursor Cursor, files []Ref) *named {
 
 func (n *named) hasPath(path string) bool { return n.paths[PathHash(path)] }
 
+// find implements [finder].
+func (n *named) find(ctx context.Context, p pinned) (_ answer, err error) {
+	s := &selection{version: p.version, inSegments: n.inSegments}
+	if p.g.stored != nil {
+		if s.files, err = n.inCheckpoint(ctx, p.g); err != nil {
+			return answer{}, p.g.checkpointFailure(ctx, err)
+		}
+	}
+	const scanned = false
+	return p.finish(ctx, s, scanned)
+}
+
 // inCheckpoint returns the files that a generation's checkpoint has, including removed ones.
 func (n *named) inCheckpoint(ctx context.Context, g *generation) ([]survivor, error) {
 	if g.id == n.cursor.generation {
@@ -77,14 +89,14 @@ func (n *named) inCheckpoint(ctx context.Context, g *generation) ([]survivor, er
 	return files, err
 }
 
-// inSegments returns the files that some segments have for a version. It reads a file's line only if the caller has
+// inSegments returns the files that some segments have for a selection. It reads a file's line only if the caller has
 // named the file, or if the file is newer than the cursor.
-func (n *named) inSegments(ctx context.Context, r *recent, segments []*segment, version int64) ([]survivor, error) {
+func (n *named) inSegments(ctx context.Context, r *recent, segments []*segment, s *selection) ([]survivor, error) {
 	after := min(n.oldest-1, n.cursor.version)
 	if r.base < n.cursor.base { // the files of the cursor's checkpoint may be those of commits here
 		after = r.base
 	}
-	candidates := slices.DeleteFunc(addedAfter(segments, after, version), func(f *file) bool {
+	candidates := slices.DeleteFunc(addedAfter(segments, after, s.version), func(f *file) bool {
 		return f.added <= n.cursor.version && !n.files[f.key.Lo]
 	})
 	var found []survivor

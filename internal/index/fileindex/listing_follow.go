@@ -18,7 +18,7 @@ func (l *listing) Follow(ctx context.Context, cursor *Cursor, to Follower) error
 	x := l.index
 	f := &following{cursor: cursor, to: to, program: l.program, stats: x.o.Stats}
 	f.stats.Lines = true
-	_, err := x.selectInMemory(ctx, query{Version: l.at, program: l.program, following: f})
+	_, err := x.selectInMemory(ctx, query{Version: l.at, program: l.program, finder: f})
 	if needed, ok := err.(scanNeeded); ok {
 		err = x.withSnapshot(ctx, l.at, needed.cause, func(s *deltalog.Snapshot) error {
 			return s.WithFallback(ctx, func(s *deltalog.Snapshot) error { return f.tellSnapshot(ctx, s) })
@@ -53,6 +53,12 @@ func (f *following) tellSnapshot(ctx context.Context, s *deltalog.Snapshot) erro
 	}
 	f.cursor.version = s.Version
 	return nil
+}
+
+// find implements [finder]. Its answer has no files, because the follower has got them.
+func (f *following) find(ctx context.Context, p pinned) (answer, error) {
+	err := f.advance(ctx, p.g, p.view, p.version)
+	return answer{scanned: p.overflows()}, err
 }
 
 // advance moves the follower on to a version that a view of a generation has.

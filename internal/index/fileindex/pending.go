@@ -38,7 +38,7 @@ func (p *Pending) Apply(actions []action.Action) error {
 // Select returns the files that a program keeps, in the order in which they were added.
 func (p *Pending) Select(ctx context.Context, program *vectorized.Program) ([]Match, error) {
 	v := p.commits.view.Load()
-	s := &selection{version: v.head.Version, program: program, maxFiles: math.MaxInt}
+	s := &selection{version: v.head.Version, program: program, maxFiles: math.MaxInt, inSegments: survivorsOf}
 	if err := s.advance(ctx, p.commits, v); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func (s *segment) decode(ctx context.Context, layout *colstats.Layout, files []*
 }
 
 // survivorsOf returns the files that a selection keeps in some segments.
-func survivorsOf(ctx context.Context, log *deltalog.Log, segments []*segment, wanted *selection) ([]survivor, error) {
+func survivorsOf(ctx context.Context, r *recent, segments []*segment, wanted *selection) ([]survivor, error) {
 	var survivors []survivor
 	var files []*file
 	for _, s := range segments {
@@ -92,7 +92,7 @@ func survivorsOf(ctx context.Context, log *deltalog.Log, segments []*segment, wa
 	if len(wanted.files)+len(files) > wanted.maxFiles {
 		return nil, errManyFiles
 	}
-	lines, err := linesOf(ctx, log, files)
+	lines, err := linesOf(ctx, r.log, files)
 	for i := range lines {
 		survivors[i].line = lines[i]
 	}

@@ -26,7 +26,7 @@ type Version struct {
 // of that version. The caller may change the adds. The error matches [deltalog.ErrReplaced] if the log has another
 // table.
 func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) ([]Match, error) {
-	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: math.MaxInt})
+	matches, err := x.selectInMemory(ctx, programQuery(at, p, math.MaxInt))
 	if needed, ok := err.(scanNeeded); ok {
 		err = x.scanLog(ctx, at, p, needed.cause, collectIn(&matches))
 	}
@@ -39,7 +39,7 @@ func (x *Index) Select(ctx context.Context, at Version, p *vectorized.Program) (
 // SelectParts is like Select for callers that need not hold all adds at once. If the files are too many for the cache
 // of adds, it streams them from the log, and visits several parts.
 func (x *Index) SelectParts(ctx context.Context, at Version, p *vectorized.Program, visit PartVisitor) error {
-	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, maxFiles: x.cacheableFiles()})
+	matches, err := x.selectInMemory(ctx, programQuery(at, p, x.cacheableFiles()))
 	if needed, ok := err.(scanNeeded); ok {
 		return x.scanLog(ctx, at, p, needed.cause, visit)
 	}
@@ -55,16 +55,22 @@ func (x *Index) cacheableFiles() int {
 	return int(min(max(cacheable, PartFiles), math.MaxInt32))
 }
 
-// A query asks for the files of a version that a program keeps.
+// A query asks a generation about a version.
 type query struct {
 	Version
-	program   *vectorized.Program
-	maxFiles  int // with more, the selection fails with errManyFiles before it reads their adds
-	maxStored int // replaces maxFiles for the files of the checkpoint, unless it is 0
+	program *vectorized.Program // a new generation decodes its columns in advance
+	finder  finder
+}
 
-	// A [Listing] sets one of these.
-	named     *named     // chooses the files instead of the program
-	following *following // gets columns instead of an answer
+// A finder answers one kind of query: [byProgram] and [named] return files, and a [following] tells a follower of them.
+// With an error, only the field scanned of its answer is valid.
+type finder interface {
+	find(context.Context, pinned) (answer, error)
+}
+
+// programQuery asks for the files that a program keeps, if they are at most maxFiles.
+func programQuery(at Version, p *vectorized.Program, maxFiles int) query {
+	return query{Version: at, program: p, finder: byProgram{maxFiles: maxFiles, maxStored: maxFiles}}
 }
 
 var errManyFiles = errors.New("too many files are selected to hold their adds")

@@ -1,7 +1,6 @@
 package fileindex
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -18,16 +17,18 @@ type selection struct {
 	number   int64 // among the selections of the generation
 	version  int64
 	program  *vectorized.Program
-	named    *named // as in a query
 	files    []survivor
-	maxFiles int // as in a query
+	maxFiles int // as in [byProgram]
+
+	// inSegments returns the files to keep of some commits: [survivorsOf], unless the files are [named].
+	inSegments func(context.Context, *recent, []*segment, *selection) ([]survivor, error)
 
 	abandoned atomic.Bool // its caller has returned an error, so a pass may skip it
 }
 
 // advance applies some commits to the selection, and parses the adds of its files. v is a view of r.
 func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
-	added, err := s.inSegments(ctx, r, v.segments)
+	added, err := s.inSegments(ctx, r, v.segments, s)
 	if err != nil {
 		return err
 	}
@@ -40,13 +41,6 @@ func (s *selection) advance(ctx context.Context, r *recent, v *view) error {
 		f.doubtful = f.doubtful || r.mayBeDropped(f.add, f.added)
 	}
 	return nil
-}
-
-func (s *selection) inSegments(ctx context.Context, r *recent, segments []*segment) ([]survivor, error) {
-	if s.named != nil {
-		return s.named.inSegments(ctx, r, segments, s.version)
-	}
-	return survivorsOf(ctx, r.log, segments, s)
 }
 
 // parse sets the add, unless it is set. It drops the line, so that many adds aren't in memory twice.
@@ -70,31 +64,38 @@ type answer struct {
 	scanned  bool // it took a pass over the checkpoint or the overflow
 }
 
-// find returns the files of a version that a program keeps. With an error, only a.scanned is valid.
+// A pinned is a query on one view of a generation. Later commits don't change the view (invariant 5).
+type pinned struct {
+	g       *generation
+	view    *view
+	number  int64 // among the selections of the generation
+	version int64
+	program *vectorized.Program
+}
+
+// find answers a query from the current view, if that has the version. With an error, only a.scanned is valid.
 func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 	v := g.recent.view.Load()
 	m := v.head.Metadata
 	if q.Number < v.oldest || q.Number > v.head.Version || m == nil || m.ID != q.TableID {
 		return answer{}, errVersion
 	}
-	s := &selection{number: g.selections.Add(1), version: q.Number, program: q.program, maxFiles: q.maxFiles}
-	s.named = q.named
-	if q.following != nil {
-		return answer{scanned: q.Number > v.held()}, q.following.advance(ctx, g, v, q.Number)
-	}
-	if g.stored != nil {
-		s.maxFiles = cmp.Or(q.maxStored, q.maxFiles)
-		if s.files, a.scanned, err = g.storedSurvivors(ctx, s); err != nil {
-			return a, g.checkpointFailure(ctx, err)
-		}
-		s.maxFiles = q.maxFiles
-	}
-	if err := s.advance(ctx, g.recent, v); err != nil {
+	return q.finder.find(ctx, pinned{g: g, view: v, number: g.selections.Add(1), version: q.Number, program: q.program})
+}
+
+// overflows reports whether the view has no room for some commits up to the version.
+func (p pinned) overflows() bool { return p.version > p.view.held() }
+
+// finish takes a selection that has the files of the checkpoint through the commits. scanned says whether finding these
+// files took a pass.
+func (p pinned) finish(ctx context.Context, s *selection, scanned bool) (answer, error) {
+	a := answer{scanned: scanned}
+	if err := s.advance(ctx, p.g.recent, p.view); err != nil {
 		return a, err
 	}
-	if q.Number > v.held() {
+	if p.overflows() {
 		a.scanned = true
-		if err := g.overflow.join(ctx, s); err != nil {
+		if err := p.g.overflow.join(ctx, s); err != nil {
 			return a, err
 		}
 	}
@@ -103,12 +104,27 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 	return a, nil
 }
 
-// storedSurvivors returns the files of the checkpoint that a selection keeps, including removed ones.
-func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files []survivor, streamed bool, err error) {
-	if s.named != nil {
-		files, err = s.named.inCheckpoint(ctx, g)
-		return files, false, err
+// byProgram finds the files that the program of a query keeps.
+type byProgram struct {
+	maxFiles  int // with more, the selection fails with errManyFiles before it reads their adds
+	maxStored int // like maxFiles, for the files of the checkpoint
+}
+
+func (b byProgram) find(ctx context.Context, p pinned) (_ answer, err error) {
+	s := &selection{number: p.number, version: p.version, program: p.program, inSegments: survivorsOf}
+	streamed := false
+	if p.g.stored != nil {
+		s.maxFiles = b.maxStored
+		if s.files, streamed, err = p.g.storedSurvivors(ctx, s); err != nil {
+			return answer{scanned: streamed}, p.g.checkpointFailure(ctx, err)
+		}
 	}
+	s.maxFiles = b.maxFiles
+	return p.finish(ctx, s, streamed)
+}
+
+// storedSurvivors returns the files of the checkpoint that a selection's program keeps, including removed ones.
+func (g *generation) storedSurvivors(ctx context.Context, s *selection) (files []survivor, streamed bool, err error) {
 	if g.stored.facts.mostFiles > s.maxFiles && keepsAll(ctx, s.program) {
 		return nil, false, errManyFiles
 	}

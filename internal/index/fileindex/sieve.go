@@ -94,11 +94,12 @@ func (s Sieve) Pass(matches []Match) error {
 // local checkpoint: reading their columns again is much faster than selecting their whole adds, even from memory. For a
 // remote one, each call would pay for the requests.
 func (x *Index) Sift(ctx context.Context, at Version, p *vectorized.Program, sieve Sieve) error {
-	q := query{Version: at, program: p, maxFiles: x.cacheableFiles()}
+	maxFiles := x.cacheableFiles()
+	limits := byProgram{maxFiles: maxFiles, maxStored: maxFiles}
 	if !storekind.IsRemote(x.log.Guarded()) {
-		q.maxStored = PartFiles
+		limits.maxStored = PartFiles
 	}
-	matches, err := x.selectInMemory(ctx, q)
+	matches, err := x.selectInMemory(ctx, query{Version: at, program: p, finder: limits})
 	if needed, ok := err.(scanNeeded); ok {
 		sift := func(s *deltalog.Snapshot) error { return Sift(ctx, s, p, x.o.Stats, sieve) }
 		return x.withSnapshot(ctx, at, needed.cause, sift)
