@@ -170,7 +170,7 @@ func eachKept(
 	return err
 }
 
-// visitSurvivors runs a program on a stream, and visits the files that it keeps.
+// visitSurvivors runs a program on a stream whose batches have columns, and visits the files that it keeps.
 func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, visit PartVisitor) error {
 	var part nextPart
 	parts := 0
@@ -178,16 +178,13 @@ func visitSurvivors(ctx context.Context, p *vectorized.Program, files batches, v
 		parts++
 		return visit(matches, parts == 1)
 	}
-	err := eachKept(ctx, p, files, func(facts *colstats.Batch, rows []int, r vectorized.Result) error {
+	err := eachKept(ctx, p, files, func(facts *colstats.Batch, _ []int, r vectorized.Result) error {
 		if len(part.files) >= PartFiles {
 			if err := part.end(ctx, visitNext); err != nil {
 				return err
 			}
 		}
 		b := &Batch{Columns: facts.Columns, Facts: facts, result: &r}
-		if b.Columns == nil {
-			b.Columns = &storedadds.Columns{Len: len(rows), Places: rows}
-		}
 		b.KeepRows(r.May)
 		part.add(b)
 		return nil
