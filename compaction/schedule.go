@@ -12,13 +12,11 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
 	"github.com/deltaskip/deltaskip/internal/table/live"
-	"github.com/deltaskip/deltaskip/params"
 )
 
 // A Schedule compacts one table by the rules that an open table uses. It merges small files of similar size, and
@@ -68,7 +66,6 @@ func (s *Schedule) report(err error) {
 
 // engine implements [live.Versions].
 type engine struct {
-	onlyCompacts
 	index     *conflict.Index
 	committer *conflict.GroupCommitter
 }
@@ -78,7 +75,6 @@ func (e engine) Begin(ctx context.Context) (*conflict.Transaction, error) { retu
 // Refresh has nothing to do, because an index polls the log for each transaction.
 func (engine) Refresh(context.Context) error { return nil }
 
-// BeginListing implements [live.Lister].
 func (e engine) BeginListing(
 	ctx context.Context, read conflict.Read,
 ) (*conflict.Transaction, fileindex.Listing, error) {
@@ -91,23 +87,8 @@ func (e engine) BeginListing(
 	return txn, listing, err
 }
 
-func (engine) BeginChange(context.Context, ...conflict.Read) (*conflict.Transaction, []params.File, error) {
-	return nil, nil, errors.ErrUnsupported
-}
-
 func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
 	return e.committer.Commit(ctx, txn)
 }
 
 func (e engine) Domains() map[string]*action.DomainMetadata { return e.index.Head().Domains }
-
-// onlyCompacts has the methods of [live.Versions] that no compaction calls.
-type onlyCompacts struct{}
-
-func (onlyCompacts) FilesAt(context.Context, *conflict.Transaction, ...conflict.Read) ([]params.File, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (onlyCompacts) Rules(*action.Protocol, *action.Metadata) (*datafile.Table, error) {
-	return nil, errors.ErrUnsupported
-}

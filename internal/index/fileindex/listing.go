@@ -142,33 +142,3 @@ func (l *listing) Room() int64 {
 	}
 	return l.index.room()
 }
-
-// Whole is the Listing of a caller that has all adds of a version anyway.
-type Whole []*action.Add
-
-// Follow implements [Listing].
-func (w Whole) Follow(_ context.Context, _ *Cursor, to Follower) error {
-	to.Reset()
-	c := storedadds.FromAdds(w, ListedFields)
-	for i := range c.Len {
-		to.Add(c, i, refAt(c, i, c.Key(i), unknownPlace))
-	}
-	return nil
-}
-
-// Adds implements [Listing].
-func (w Whole) Adds(_ context.Context, cursor Cursor, files []Ref) (adds []*action.Add, _ error) {
-	wanted := newNamed(cursor, files)
-	for _, add := range w {
-		if wanted.hasPath(add.Path) {
-			adds = append(adds, add)
-		}
-	}
-	return adds, nil
-}
-
-// Lease implements [Listing].
-func (Whole) Lease(_ int64, end func()) { end() }
-
-// Room implements [Listing].
-func (Whole) Room() int64 { return math.MaxInt64 }

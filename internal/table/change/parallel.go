@@ -144,8 +144,6 @@ func (x *execution) editingBytes(f File) int64 {
 	switch {
 	case !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") && !x.postpones(f):
 		return datacolumn.CopyingBytes(f.Add, x.store)
-	case x.table.Cache == nil: // the search has no budget
-		return f.Size
 	case x.work.findRow != nil:
 		return 0
 	case x.work.update != nil && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows

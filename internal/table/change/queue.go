@@ -85,9 +85,16 @@ func (q *Queue) Close() {
 	q.calls.Close()
 }
 
-// Upsert is where Table.Upsert enters. The call waits in submit, and another goroutine goes on with commit and
-// mergeAll. A call that can't share a version runs mergeAlone in its own goroutine.
-// The function [Upsert] has the rules.
+// Upsert replaces the rows of a table that have the same key as a row of the batch, and inserts the others. A replaced
+// row counts as updated: it keeps its row id, and change data has it before and after. If several rows of the table
+// have the same key, one is updated and the others are deleted. Keys are compared as the table would store them. The
+// upsert fails if a replaced row would lose a value because the batch lacks its column or field.
+//
+// Two upserts of different keys never conflict, even if the rows are in the same file. Of two concurrent upserts of the
+// same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
+//
+// Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and mergeAll. A call
+// that can't share a version runs mergeAlone in its own goroutine.
 func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
 	r, err := upsertRequest(o, batch)
 	if err != nil {
@@ -96,7 +103,8 @@ func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordB
 	return q.change(ctx, r)
 }
 
-// DeleteKeys is like the function [DeleteKeys].
+// DeleteKeys deletes the rows of a table that have one of the keys. The columns of the batch are the key columns, by
+// their names in the table.
 func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Options) (Result, error) {
 	r, err := deleteRequest(keys, o)
 	if err != nil {
@@ -179,11 +187,10 @@ type admission struct {
 // Calls wait here for the process's turn among replicas, and for the table's interval. A group that waited in the
 // committer would have read an old version. It would also leave out the calls that arrive meanwhile.
 func (q *Queue) newGroup() gather.Group[*call] {
-	if await := q.target.table.AwaitTurn; await != nil {
-		wait := holdup.Behind(q.waits.Attach(q.target.table.Life), q.target.table.CommitWaits())
-		await(2 * q.preparing) // being late would waste a part of each interval
-		wait.End()
-	}
+	table := q.target.table
+	wait := holdup.Behind(q.waits.Attach(table.Life), table.CommitWaits())
+	table.AwaitTurn(2 * q.preparing) // being late would waste a part of each interval
+	wait.End()
 	g := &admission{apps: map[string]bool{}}
 	return gather.Group[*call]{Admit: g.admit}
 }

@@ -26,7 +26,7 @@ func (x *execution) sift(ctx context.Context, files []File, edit func(context.Co
 			early = append(early, f)
 		}
 	}
-	if len(early) == 0 || x.table.Cache == nil { // without a cache, the search has no budget
+	if len(early) == 0 {
 		return nil
 	}
 	where, err := x.view.compile(x.work.Reads[0])

@@ -26,11 +26,7 @@ func On(t *live.Table) Target { return Target{table: t} }
 
 // newBudget returns the budget of a call that begins.
 func (t Target) newBudget(o Options) *retry.Budget {
-	b := &retry.Budget{Limit: o.Budget, Clock: o.Clock}
-	if t.table.Turns != nil {
-		b.SincePause = t.table.Turns.SincePause
-	}
-	return b
+	return &retry.Budget{Limit: o.Budget, Clock: o.Clock, SincePause: t.table.Turns.SincePause}
 }
 
 // within returns the target for a call that has a budget already.

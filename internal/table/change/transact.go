@@ -8,31 +8,11 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/host"
-	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
-// Transact calls f with a private view of the newest version, and commits all that f changed in it as one version. The
-// view takes the changes of this package, one at a time, and shows their effect to later reads. It records every read.
-// If another writer changes what was read, Transact calls f again, with a new view. This holds at any isolation level
-// of the table. If f returns an error, nothing is written. Errors are otherwise those of [Run].
-//
-// Table.Transact enters at [Transactor.Transact] instead, and comes to this file only in the state alone.
-func Transact(ctx context.Context, t *live.Table, o Options, f func(*Sandbox) error) (Result, error) {
-	if len(o.Args) > 0 {
-		return Result{}, errNoPredicate
-	}
-	x := newExecution(On(t), o)
-	x.overwrites = &overwriteGuard{}
-	return x.transact(ctx, nil, func(s *Sandbox) error {
-		err := f(s)
-		s.changing.Lock() // another goroutine may still be overwriting
-		defer s.changing.Unlock()
-		x.overwrites.endRun(&s.txn)
-		return err
-	})
-}
-
-// transact is [Transact]. first is a sandbox of x in which f has run already, or nil.
+// transact calls f with a sandbox of the newest version, and commits all that f changed in it as one version. It
+// carries out a transaction of [Transactor.Transact] in the state alone. first is a sandbox of x in which f has run
+// already, or nil.
 func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbox) error) (Result, error) {
 	var refusal error // of f, which is final even if it is a conflict in another table
 	result, err := x.run(ctx, func(ctx context.Context) error {
@@ -125,7 +105,7 @@ func (s *Sandbox) changeData(ctx context.Context, _ []File, feed *feedWriter) er
 	return feed.copy(ctx, sources)
 }
 
-// These errors are about the use of the view that [Transact] passes to its function.
+// These errors are about the use of the view that [Transactor.Transact] passes to its function.
 var (
 	errTransactionOver = errors.New("the transaction is over: use it only within its function")
 	errChangeRunning   = errors.New("another change of the transaction is running: make one at a time")

@@ -78,12 +78,7 @@ func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Opt
 	return err
 }
 
-// Begin records reads, and returns the files of the sandbox that they may match.
-func (s *Sandbox) Begin(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []File, error) {
-	return s.read(ctx, nil, reads...)
-}
-
-// read is Begin for a caller with a need, which may be nil.
+// read records reads, and returns the files of the sandbox that they may match. need may be nil.
 func (s *Sandbox) read(
 	ctx context.Context, need *live.Need, reads ...conflict.Read,
 ) (*conflict.Transaction, []File, error) {

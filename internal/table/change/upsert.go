@@ -17,31 +17,6 @@ import (
 // ErrKeyType is returned for key columns whose values can't be compared with those of the table.
 var ErrKeyType = keys.ErrType
 
-// Upsert replaces the rows of a table that have the same key as a row of the batch, and inserts the others. A replaced
-// row counts as updated: it keeps its row id, and change data has it before and after. If several rows of the table
-// have the same key, one is updated and the others are deleted. Keys are compared as the table would store them. The
-// upsert fails if a replaced row would lose a value because the batch lacks its column or field.
-//
-// Two upserts of different keys never conflict, even if the rows are in the same file. Of two concurrent upserts of the
-// same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
-func Upsert(ctx context.Context, t Target, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
-	r, err := upsertRequest(o, batch)
-	if err != nil {
-		return Result{}, err
-	}
-	return mergeAlone(ctx, t, r)
-}
-
-// DeleteKeys deletes the rows of a table that have one of the keys. The columns of the batch are the key columns, by
-// their names in the table.
-func DeleteKeys(ctx context.Context, t Target, keys arrow.RecordBatch, o Options) (Result, error) {
-	r, err := deleteRequest(keys, o)
-	if err != nil {
-		return Result{}, err
-	}
-	return mergeAlone(ctx, t, r)
-}
-
 // A request is one call that changes rows by their keys.
 type request struct {
 	kind  requestKind

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
+	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -240,12 +241,14 @@ func (c *compactor) planOf(adds ...*action.Add) []*group {
 	}
 	c.mostFiles = commitFiles(nil)
 	c.census = &census{limit: censusBytes(nil)}
-	if err := fileindex.Whole(adds).Follow(context.Background(), &c.census.cursor, c.newUpdate()); err != nil {
-		panic(err)
-	}
+	u := c.newUpdate()
+	u.Reset()
+	columns := storedadds.FromAdds(adds, fileindex.ListedFields)
 	byFile := map[uint64]*action.Add{}
-	for _, add := range adds {
-		byFile[fileindex.FileHash(add)] = add
+	for i, add := range adds {
+		ref := fileindex.Ref{Path: fileindex.PathHash(add.Path), File: fileindex.FileHash(add)}
+		u.Add(columns, i, ref)
+		byFile[ref.File] = add
 	}
 	groups := c.choose(nil)
 	for _, g := range groups {

@@ -154,7 +154,8 @@ func TestAutomaticRewriteShrinksOnlyIfItMust(t *testing.T) {
 		most := m.settle(t)
 		worn := slices.ContainsFunc(m.files, func(f *action.Add) bool { return f.DeletionVector != nil })
 		if most > autoDiskBytes || worn || m.findings.needsCompact {
-			t.Errorf("%d keys: %d bytes on the disk; worn: %t; needs Compact: %t", keys, most, worn, m.findings.needsCompact)
+			t.Errorf("%d keys: %d bytes on the disk; worn: %t; needs Compact: %t",
+				keys, most, worn, m.findings.needsCompact)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // loadSources sets the sources of some groups, and returns the groups that still have any. The first commit of a plan
 // reads the plan's version. Later ones read the newest, because the index soon forgets old versions.
 func (c *compactor) loadSources(ctx context.Context, groups []*group, isFirst bool) ([]*group, error) {
-	if _, hasNoIndex := c.listing.(fileindex.Whole); !isFirst && !hasNoIndex {
+	if !isFirst {
 		next, listing, err := c.beginWhere(ctx, c.o.Where)
 		if err != nil {
 			return nil, err

@@ -15,20 +15,12 @@ import (
 
 // Batches gives one call of a user the right answer about its numbered batches.
 type Batches struct {
-	table *Table
-	state *State         // nil if the table's versions are not those of an open table
+	state *State
 	began *deltalog.Head // the newest version that was known when the call began
 }
 
 // Batches must be called when a user's call begins, before it waits or reads a stream.
-func (t *Table) Batches() Batches {
-	b := Batches{table: t}
-	if s, ok := t.versions.(*State); ok {
-		b.state = s
-		b.began = s.Head()
-	}
-	return b
-}
+func (t *Table) Batches() Batches { return Batches{state: t.state, began: t.state.Head()} }
 
 // Answer returns the error for the caller of a change with some actions, given the error of that change.
 func (b Batches) Answer(ctx context.Context, actions []action.Action, err error) error {
@@ -37,8 +29,8 @@ func (b Batches) Answer(ctx context.Context, actions []action.Action, err error)
 
 // UnlessOvertaken is Answer for a call that only its commit can refuse. See [conflict.ErrOvertaken].
 func (b Batches) UnlessOvertaken(ctx context.Context, actions []action.Action, err error) error {
-	if err == nil || b.state == nil {
-		return err
+	if err == nil {
+		return nil
 	}
 	return b.state.group.UnlessOvertaken(ctx, b.began, actions, err)
 }
@@ -50,8 +42,7 @@ func (b Batches) UnlessOvertaken(ctx context.Context, actions []action.Action, e
 //
 // The newest version that is known is at least the one that the change has refused, so no poll of the log is needed.
 func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refusal error) error {
-	t := b.table
-	if refusal == nil || t.Validate == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
+	if refusal == nil || errors.Is(refusal, conflict.ErrAlreadyCommitted) {
 		return refusal
 	}
 	batches := slices.DeleteFunc(slices.Clone(actions), func(a action.Action) bool {
@@ -61,10 +52,10 @@ func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refu
 	if len(batches) == 0 || isNoAnswer(ctx, refusal) {
 		return refusal
 	}
-	txn, err := t.versions.Begin(ctx)
+	txn, err := b.state.Begin(ctx)
 	if err == nil {
 		txn.Actions = batches
-		err = t.Validate(ctx, txn)
+		err = b.state.Validate(ctx, txn)
 	}
 	switch {
 	case errors.Is(err, conflict.ErrAlreadyCommitted):

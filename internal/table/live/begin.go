@@ -73,7 +73,8 @@ func (s *State) BeginOwnWhere(
 	return txn, files, nil
 }
 
-// BeginChange implements [Versions].
+// BeginChange returns a transaction that reads the rows for which one of the predicates is TRUE, and the files that may
+// have such rows. There may be no predicate. Conflicts are decided by rows, unless the user wants Delta's.
 func (s *State) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
 	return s.beginChange(ctx, nil, reads)
 }
@@ -141,7 +142,7 @@ func (s *State) choose(
 	}
 }
 
-// FilesAt implements [Versions].
+// FilesAt returns the files of a transaction's version in which rows may match a read.
 func (s *State) FilesAt(ctx context.Context, txn *conflict.Transaction, reads ...conflict.Read) ([]params.File, error) {
 	return s.filesAt(ctx, txn, nil, reads)
 }

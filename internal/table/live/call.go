@@ -91,15 +91,10 @@ func (c *Call) Begin(ctx context.Context) (*conflict.Transaction, error) {
 	return txn, nil
 }
 
-// BeginChange is [Versions].BeginChange. An error may be about the version, such as a column that it lacks. So the
+// BeginChange is [State.BeginChange]. An error may be about the version, such as a column that it lacks. So the
 // work has to have begun before, with no predicate.
 func (c *Call) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
-	txn, files, err := c.table.versions.BeginChange(ctx, reads...)
-	if err != nil {
-		return nil, nil, err
-	}
-	c.BeginAt(txn.ReadVersion, txn.Metadata)
-	return txn, files, nil
+	return c.BeginChangeFor(ctx, nil, reads...)
 }
 
 // BeginAt records that the work is about a version that the table has just named as its newest.

@@ -24,10 +24,10 @@ type CommitSize struct {
 	line  []byte // scratch
 }
 
-// MaxCommitBytes returns the limit of the table's log. [Versions] without a log leave it to their committer.
+// MaxCommitBytes returns the limit of the table's log. A table without a [State] leaves it to its committer.
 func (t *Table) MaxCommitBytes() int64 {
-	if v, ok := t.versions.(interface{ Log() *deltalog.Log }); ok {
-		return v.Log().Options().MaxCommitBytes
+	if t.state != nil {
+		return t.state.log.Options().MaxCommitBytes
 	}
 	return math.MaxInt64
 }
@@ -61,13 +61,9 @@ func (c *CommitSize) Err() error {
 	return nil
 }
 
-// CheckRemoves returns the refusal of a large selection with [Need].Removes, or nil. [Versions] without a log leave it
-// to their committer.
+// CheckRemoves returns the refusal of a large selection with [Need].Removes, or nil.
 func (t *Table) CheckRemoves(ctx context.Context, txn *conflict.Transaction, reads []conflict.Read) error {
-	s, ok := t.versions.(*State)
-	if !ok {
-		return nil
-	}
+	s := t.state
 	program, err := s.compile(txn.Metadata, txn.Env, reads)
 	if err == nil {
 		err = s.checkRemoves(ctx, txn.ReadVersion, program)

@@ -65,7 +65,7 @@ func (s *State) statsOptions() colstats.Options {
 	return colstats.Options{Allocator: s.o.Commit.Memory, Zone: s.o.Commit.PartitionZone}
 }
 
-// FilesOf returns the files of a selection. It is the inverse of [MatchesOf].
+// FilesOf returns the files of a selection.
 func FilesOf(matches []fileindex.Match) []params.File {
 	files := make([]params.File, len(matches))
 	for i, m := range matches {

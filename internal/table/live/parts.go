@@ -163,11 +163,7 @@ func PartitionKey(values map[string]*string) string {
 func (c *Call) BeginChangeFor(
 	ctx context.Context, need *Need, reads ...conflict.Read,
 ) (*conflict.Transaction, []params.File, error) {
-	s, ok := c.table.versions.(*State)
-	if !ok { // a program's own table always returns whole adds
-		return c.BeginChange(ctx, reads...)
-	}
-	txn, files, err := s.beginChange(ctx, need, reads)
+	txn, files, err := c.table.state.beginChange(ctx, need, reads)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -179,8 +175,5 @@ func (c *Call) BeginChangeFor(
 func (t *Table) FilesFor(
 	ctx context.Context, txn *conflict.Transaction, need *Need, reads ...conflict.Read,
 ) ([]params.File, error) {
-	if s, ok := t.versions.(*State); ok {
-		return s.filesAt(ctx, txn, need, reads)
-	}
-	return t.FilesAt(ctx, txn, reads...)
+	return t.state.filesAt(ctx, txn, need, reads)
 }

@@ -24,8 +24,8 @@ func (s *State) newCommitter(ctx context.Context, o conflict.GroupOptions) (*con
 
 // TestStore returns an error if each commit would fail the test of the store. After one pass, it costs no request.
 func (t *Table) TestStore(ctx context.Context) error {
-	if s, ok := t.versions.(*State); ok {
-		return s.testStore(ctx)
+	if t.state != nil {
+		return t.state.testStore(ctx)
 	}
 	return nil // a committer has passed the test when it was made
 }

@@ -108,7 +108,7 @@ type rules struct {
 	clusterBy  [][]string
 }
 
-// Rules implements [Versions].
+// Rules returns what writing new rows needs.
 func (s *State) Rules(p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
 	definition := retry.Definition{Protocol: p, Metadata: m}
 	clusterBy := s.table.ClusterBy()

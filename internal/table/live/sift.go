@@ -7,7 +7,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -43,27 +42,10 @@ func (s *State) SiftIn(
 func (t *Table) SiftFor(
 	ctx context.Context, txn *conflict.Transaction, reads []conflict.Read, sieve fileindex.Sieve,
 ) error {
-	s, ok := t.versions.(*State)
-	if !ok {
-		files, err := t.FilesAt(ctx, txn, reads...)
-		if err != nil {
-			return err
-		}
-		return sieve.Pass(MatchesOf(files))
-	}
 	var shield fileindex.Shield
-	err := s.Sift(ctx, VersionOf(txn), reads, sieve.Behind(&shield))
+	err := t.state.Sift(ctx, VersionOf(txn), reads, sieve.Behind(&shield))
 	if shield.Err != nil || err == nil {
 		return shield.Err
 	}
 	return selectionFailure(err)
-}
-
-// MatchesOf returns some files in the form of an index.
-func MatchesOf(files []params.File) []fileindex.Match {
-	matches := make([]fileindex.Match, len(files))
-	for i, f := range files {
-		matches[i] = fileindex.Match{Add: f.Add, All: f.AllMatch}
-	}
-	return matches
 }

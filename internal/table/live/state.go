@@ -76,6 +76,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.rows.store = s.rows.cache.Store(log.Guarded())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
+	s.table.state = s
 	s.table.Name = o.Commit.Table
 	s.table.Life, s.abort = context.WithCancel(host.Detach(ctx))
 	s.polls.Opened = s.table.Life
@@ -84,8 +85,6 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.table.Cleanups = cleanup.NewOwner(s.table.Life)
 	s.background = background{ctx: s.table.Life, report: s.Report}
 	s.Readers = &s.table.readers
-	s.table.AwaitTurn = func(lead time.Duration) { s.group.AwaitTurn(lead) }
-	s.table.Validate = s.Validate
 	s.table.expect = log.SharedState().ExpectCommit
 	s.table.Warn = s.warn
 	s.table.Turns = line
