@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
@@ -15,9 +16,9 @@ import (
 type candidate struct {
 	// Rebasing doesn't change these fields.
 	txn                  *Transaction
-	table                string          // for messages
-	known                map[string]bool // table features that the writer honours
-	operation            string          // from the transaction's commitInfo
+	table                string      // for messages
+	known                feature.Set // table features that the writer honours
+	operation            string      // from the transaction's commitInfo
 	isolation            Isolation
 	blind                bool
 	changesMetadata      bool

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 )
@@ -218,7 +219,7 @@ var goMemory memory.Allocator = memory.NewGoAllocator()
 // checker returns a Checker without a log. It leaves Workers at 0, because runtime.GOMAXPROCS takes the scheduler's
 // lock, and most checks need no workers.
 func (e Engine) checker() *Checker {
-	c := &Checker{snapshots: caller{}, features: featureSet(e.Features), strict: !e.ForeignReads}
+	c := &Checker{snapshots: caller{}, features: feature.Honoured(e.Features), strict: !e.ForeignReads}
 	c.opened = &openedFiles{open: e.Open}
 	c.o = Options{
 		Mode:          Stats,

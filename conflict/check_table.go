@@ -12,6 +12,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -48,17 +49,17 @@ func checkProtocol(t *candidate, w *winner) error {
 	if own != nil && w.Protocol == nil {
 		// Dropping a feature was allowed because nothing used it, but the winner may use it. Delta validates again,
 		// feature by feature, at the winner's version. That needs the operation itself, which can be run again.
-		if dropped := missingFrom(supported(own), t.txn.Protocol); len(dropped) > 0 {
+		if dropped := feature.Supported(own).Missing(t.txn.Protocol); len(dropped) > 0 {
 			return t.featureConflict(w, ProtocolChanged, FeatureDropped, dropped[0])
 		}
 	}
 	if w.Protocol == nil {
 		return nil
 	}
-	if p := w.Protocol; p.MinReaderVersion > listingReader || p.MinWriterVersion > listingWriter {
+	if p := w.Protocol; p.MinReaderVersion > feature.ListingReader || p.MinWriterVersion > feature.ListingWriter {
 		return t.conflict(w, UnsupportedFeature, FeatureUnknown)
 	}
-	if unknown := missingFrom(t.known, w.Protocol); len(unknown) > 0 {
+	if unknown := t.known.Missing(w.Protocol); len(unknown) > 0 {
 		return t.featureConflict(w, UnsupportedFeature, FeatureUnknown, unknown[0])
 	}
 	if own != nil && w.Version == 0 {
@@ -67,7 +68,7 @@ func checkProtocol(t *candidate, w *winner) error {
 	if own != nil {
 		return t.conflict(w, ProtocolChanged, ProtocolChangeBoth)
 	}
-	if removed := missingFrom(supported(w.Protocol), t.txn.Protocol); len(removed) > 0 {
+	if removed := feature.Supported(w.Protocol).Missing(t.txn.Protocol); len(removed) > 0 {
 		return t.featureConflict(w, ProtocolChanged, FeatureRemoved, removed[0])
 	}
 	t.protocol = w.Protocol
@@ -97,22 +98,22 @@ func checkAddedFeatures(t *candidate, w *winner) error {
 	if w.Protocol == nil {
 		return nil
 	}
-	added := missingFrom(supported(t.txn.Protocol), w.Protocol)
-	if i := slices.IndexFunc(added, func(name string) bool { return features[name].bindsWriters }); i >= 0 {
+	added := feature.Supported(t.txn.Protocol).Missing(w.Protocol)
+	if i := slices.IndexFunc(added, feature.BindsWriters); i >= 0 {
 		return t.featureConflict(w, ProtocolChanged, FeatureAdded, added[i])
 	}
 	// The loser may have ignored metadata that lacked its feature, such as the property for change data. It binds now.
 	for _, n := range metadataNeeds(t.txn.Metadata) {
-		if n.lacks(t.txn.Protocol) && !n.lacks(w.Protocol) {
-			return t.featureConflict(w, ProtocolChanged, FeatureAdded, n.feature)
+		if feature.Lacks(t.txn.Protocol, n.Feature) && !feature.Lacks(w.Protocol, n.Feature) {
+			return t.featureConflict(w, ProtocolChanged, FeatureAdded, n.Feature)
 		}
 	}
 	return nil
 }
 
-func (t *candidate) featureConflict(w *winner, kind Kind, reason Reason, feature string) error {
+func (t *candidate) featureConflict(w *winner, kind Kind, reason Reason, name string) error {
 	f := t.conflict(w, kind, reason)
-	f.Feature = feature
+	f.Feature = name
 	return f
 }
 
@@ -190,7 +191,7 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	switch d.Field {
 	case propRowTracking:
 		losesIDs := t.txn.KeepsRowIDs && t.read.removes.len() > 0
-		return turnsOn && supports(t.protocol, "rowTracking") && !losesIDs
+		return turnsOn && feature.Supports(t.protocol, "rowTracking") && !losesIDs
 	case propRowIDColumn, propRowVersionColumn:
 		// If the column had a name, the loser's files may store values under it.
 		return d.Was == "" && theirs.Enabled(propRowTracking)
@@ -199,15 +200,15 @@ func adoptable(t *candidate, d Difference, theirs *action.Metadata) bool {
 	case propColumnMappingMaxID:
 		return true // only new metadata depends on it
 	case propDeletionVectors:
-		return turnsOn && supports(t.protocol, "deletionVectors")
+		return turnsOn && feature.Supports(t.protocol, "deletionVectors")
 	case propCheckpointPolicy:
-		return now == "v2" && supports(t.protocol, "v2Checkpoint")
+		return now == "v2" && feature.Supports(t.protocol, "v2Checkpoint")
 	case propInCommitTimestamps:
-		return turnsOn && supports(t.protocol, "inCommitTimestamp")
+		return turnsOn && feature.Supports(t.protocol, "inCommitTimestamp")
 	case propTimestampsVersion, propTimestampsTimestamp:
 		return !was
 	case propCatalogTableID:
-		return !was || !supports(t.protocol, "catalogManaged")
+		return !was || !feature.Supports(t.protocol, "catalogManaged")
 	}
 	return false
 }
@@ -218,7 +219,7 @@ func mappingEnabled(t *candidate, theirs *action.Metadata) bool {
 	mode := func(m *action.Metadata) string { return strings.ToLower(m.Configuration[propColumnMappingMode]) }
 	was := mode(t.metadata)
 	turnsOn := (was == "" || was == "none") && mode(theirs) == "name"
-	if !turnsOn || !supports(t.protocol, "columnMapping") {
+	if !turnsOn || !feature.Supports(t.protocol, "columnMapping") {
 		return false
 	}
 	// Even an unchanged schema may have other physical names, which had no effect so far. So may an unreadable one.

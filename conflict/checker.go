@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
@@ -38,7 +39,7 @@ type Checker struct {
 	log      *deltalog.Log // nil for an Engine
 	opened   *openedFiles  // o.DataFiles of an Engine; otherwise nil
 	o        Options
-	features map[string]bool
+	features feature.Set
 	partial  bool // as CommitOptions.PartialCompaction
 	strict   bool // a qualified name must be a column of the table, unless Transaction.Env allows others
 	// ignoresWrittenAppIDs is CommitOptions.IgnoreWrittenAppIDs.
@@ -79,7 +80,7 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	}
 	o.guardStores(log)
 	c := &Checker{
-		snapshots: logSnapshots{log}, log: log, o: o, features: featureSet(o.Features),
+		snapshots: logSnapshots{log}, log: log, o: o, features: feature.Honoured(o.Features),
 		listed: &listedCommits{}, sortings: &ownSortings{}, table: o.Table, name: &log.SharedState().Label,
 	}
 	c.name.Note(o.Table, nil)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
@@ -219,7 +220,7 @@ func (c *Committer) checkCatalog(t *candidate) error {
 				deltalog.ErrCatalogManaged)
 		}
 	}
-	was, is := catalogFeatureOf(t.txn.Protocol), catalogFeatureOf(t.protocol)
+	was, is := feature.Catalog(t.txn.Protocol), feature.Catalog(t.protocol)
 	feature := cmp.Or(is, was)
 	switch {
 	case feature == "":

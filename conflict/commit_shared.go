@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
@@ -56,7 +57,7 @@ const (
 // sharingObstacle returns why a table cannot have shared versions whatever its property says, or "".
 func (c *Committer) sharingObstacle(p *action.Protocol, m *action.Metadata) string {
 	const fileRetention = "delta.deletedFileRetentionDuration"
-	if c.arbiter != nil || catalogFeatureOf(p) != "" {
+	if c.arbiter != nil || feature.Catalog(p) != "" {
 		return "a catalog decides on the table's versions, and the right to write an offer is not the right to commit"
 	}
 	if !keepsLog(m) {

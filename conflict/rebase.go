@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
@@ -136,7 +137,7 @@ func wrongUnit(field string, value int64) error {
 // Timestamps".
 func rebaseTimestamp(t *candidate, w *winner) error {
 	// Writers may ignore the property in a table that lacks the feature.
-	required := t.tableMetadata().Enabled(propInCommitTimestamps) && supports(t.protocol, "inCommitTimestamp")
+	required := t.tableMetadata().Enabled(propInCommitTimestamps) && feature.Supports(t.protocol, "inCommitTimestamp")
 	if required && t.mayBeIncomplete(w) && (w.Info == nil || w.Info.InCommitTimestamp() == nil) {
 		return incomplete(w, "it has no in-commit timestamp")
 	}
@@ -211,5 +212,5 @@ func (t *candidate) recordEnablement(prior *action.Metadata, version, stamp int6
 
 // hasTimestamps reports whether the commit needs an in-commit timestamp. Those of catalog-managed tables always do.
 func (t *candidate) hasTimestamps() bool {
-	return t.metadata.Enabled(propInCommitTimestamps) || catalogFeatureOf(t.protocol) != ""
+	return t.metadata.Enabled(propInCommitTimestamps) || feature.Catalog(t.protocol) != ""
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
@@ -24,7 +25,7 @@ type rowIDs struct {
 
 // tracksRows reports whether files must have row ids.
 func (t *candidate) tracksRows() bool {
-	return supports(t.protocol, "rowTracking") && !t.metadata.Enabled(propRowTrackingSuspended)
+	return feature.Supports(t.protocol, "rowTracking") && !t.metadata.Enabled(propRowTrackingSuspended)
 }
 
 // number makes the candidate responsible for the row ids of its new files, if the table tracks rows. It drops the ids
@@ -236,7 +237,7 @@ func onlyReadds(actions []action.Action) bool {
 // operation leaves out the files that a winner has changed. A transaction that loses to a backfill adopts the ids that
 // the backfill gave.
 func rebaseBackfill(t *candidate, w *winner) error {
-	if !supports(t.protocol, "rowTracking") {
+	if !feature.Supports(t.protocol, "rowTracking") {
 		return nil
 	}
 	filled := w.isBackfill()

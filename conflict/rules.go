@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -67,13 +68,13 @@ func checkHonoured(t *candidate) error {
 		if p == nil {
 			continue
 		}
-		if p.MinReaderVersion > listingReader || p.MinWriterVersion > listingWriter {
+		if p.MinReaderVersion > feature.ListingReader || p.MinWriterVersion > feature.ListingWriter {
 			return invalid(
 				"the table requires reader version %d and writer version %d, and this library supports versions up "+
 					"to %d and %d: upgrade it before writing to the table",
-				p.MinReaderVersion, p.MinWriterVersion, listingReader, listingWriter)
+				p.MinReaderVersion, p.MinWriterVersion, feature.ListingReader, feature.ListingWriter)
 		}
-		if unknown := missingFrom(t.known, p); len(unknown) > 0 {
+		if unknown := t.known.Missing(p); len(unknown) > 0 {
 			return &TransactionError{Feature: unknown[0],
 				Reason: fmt.Sprintf("writers of the table must support table feature %s, which this one doesn't: "+
 					"upgrade the library, or add the feature to Engine.Features or Options.Features if your program "+
@@ -107,24 +108,24 @@ func checkOwnProtocol(t *candidate) error {
 	if p == nil {
 		return nil
 	}
-	fail := func(feature, format string, args ...any) error {
+	fail := func(name, format string, args ...any) error {
 		return &TransactionError{
-			Action: p.Name(), Feature: feature, Reason: "protocol: " + fmt.Sprintf(format, args...),
+			Action: p.Name(), Feature: name, Reason: "protocol: " + fmt.Sprintf(format, args...),
 		}
 	}
 	switch {
 	case p.MinReaderVersion < 1 || p.MinWriterVersion < 1:
 		return fail("", "reader version %d and writer version %d: both start at 1", p.MinReaderVersion,
 			p.MinWriterVersion)
-	case len(p.ReaderFeatures) > 0 && p.MinReaderVersion < listingReader:
-		return fail(p.ReaderFeatures[0], "readerFeatures need minReaderVersion %d, not %d", listingReader,
+	case len(p.ReaderFeatures) > 0 && p.MinReaderVersion < feature.ListingReader:
+		return fail(p.ReaderFeatures[0], "readerFeatures need minReaderVersion %d, not %d", feature.ListingReader,
 			p.MinReaderVersion)
-	case len(p.WriterFeatures) > 0 && p.MinWriterVersion < listingWriter:
-		return fail(p.WriterFeatures[0], "writerFeatures need minWriterVersion %d, not %d", listingWriter,
+	case len(p.WriterFeatures) > 0 && p.MinWriterVersion < feature.ListingWriter:
+		return fail(p.WriterFeatures[0], "writerFeatures need minWriterVersion %d, not %d", feature.ListingWriter,
 			p.MinWriterVersion)
-	case p.MinReaderVersion == listingReader && p.MinWriterVersion < listingWriter:
-		return fail("", "minReaderVersion %d needs minWriterVersion %d, not %d", listingReader, listingWriter,
-			p.MinWriterVersion)
+	case p.MinReaderVersion == feature.ListingReader && p.MinWriterVersion < feature.ListingWriter:
+		return fail("", "minReaderVersion %d needs minWriterVersion %d, not %d",
+			feature.ListingReader, feature.ListingWriter, p.MinWriterVersion)
 	}
 	for _, name := range p.ReaderFeatures {
 		if !slices.Contains(p.WriterFeatures, name) {
@@ -132,9 +133,7 @@ func checkOwnProtocol(t *candidate) error {
 		}
 	}
 	for _, name := range p.WriterFeatures {
-		// Delta 3.1 lists columnMapping for writers only, when it upgrades a table from reader version 2. So features
-		// with a legacy reader version are accepted.
-		if f := features[name]; f.readers && f.reader == 0 && !slices.Contains(p.ReaderFeatures, name) {
+		if feature.MustListForReaders(name) && !slices.Contains(p.ReaderFeatures, name) {
 			return fail(name, "readers must support %s as well: list it in readerFeatures, too", name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -132,9 +133,9 @@ func checkOwnMetadata(t *candidate) error {
 	}
 	err := checkNewValues(own, t.txn.Metadata)
 	// A feature that only the caller implements may have properties, and restored metadata was written by others.
-	foreign := slices.ContainsFunc(slices.Collect(maps.Keys(supported(t.protocol))), func(name string) bool {
-		f, known := features[name]
-		return !known || f.bindsMetadata
+	names := slices.Collect(maps.Keys(feature.Supported(t.protocol)))
+	foreign := slices.ContainsFunc(names, func(name string) bool {
+		return !feature.IsKnown(name) || feature.BindsMetadata(name)
 	})
 	restored := takesOverFiles(t.operation)
 	if err == nil && !restored {
@@ -156,7 +157,7 @@ func (c *Checker) checkAlterable(t *candidate) error {
 		return nil
 	}
 	for _, name := range t.protocol.WriterFeatures {
-		if features[name].bindsMetadata && !slices.Contains(c.o.Features, name) {
+		if feature.BindsMetadata(name) && !slices.Contains(c.o.Features, name) {
 			return &TransactionError{Feature: name, Reason: "this library doesn't create or alter tables with table " +
 				"feature " + name + ": use another engine, or name the feature in Options.Features if your program " +
 				"honours it"}

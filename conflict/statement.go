@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/marks"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
@@ -200,7 +201,7 @@ func checkMarks(txn *Transaction, file *action.Add, rows *deletionvector.Vector)
 
 // allowsMarks reports whether writers of a table may write deletion vectors.
 func allowsMarks(p *action.Protocol, m *action.Metadata) bool {
-	return supports(p, "deletionVectors") && m.Enabled(propDeletionVectors)
+	return feature.Supports(p, "deletionVectors") && m.Enabled(propDeletionVectors)
 }
 
 // Describe sets the members of CommitInfo that Spark's DESCRIBE HISTORY shows, and a new txnId. A check recognizes the

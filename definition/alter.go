@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
@@ -72,7 +73,7 @@ func (d *Draft) Fill() error {
 			return invalid("%w", err)
 		}
 	}
-	p, err := conflict.ProtocolFor(d.metadata, txn.Protocol, d.features...)
+	p, err := feature.ProtocolFor(d.metadata, txn.Protocol, d.features...)
 	if err != nil {
 		return invalid("%w", err)
 	}

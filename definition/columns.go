@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -50,7 +51,7 @@ func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]acti
 	if err := conflict.CheckMetadata(&changed, m); err != nil {
 		return nil, invalid("%w", err)
 	}
-	protocol, err := conflict.ProtocolFor(&changed, p)
+	protocol, err := feature.ProtocolFor(&changed, p)
 	if err != nil {
 		return nil, errtext.Errorf("definition: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
@@ -115,7 +116,7 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 		}
 		actions, wanted = append(actions, domain), append(wanted, "clustering")
 	}
-	p, err := conflict.ProtocolFor(m, nil, wanted...)
+	p, err := feature.ProtocolFor(m, nil, wanted...)
 	if err != nil {
 		return nil, errtext.Errorf("definition: %w: %w", ErrInvalid, err)
 	}
@@ -183,7 +184,7 @@ func nameTrackingColumns(m *action.Metadata) {
 
 // spelledFeature returns the name of a feature as protocols spell it. Properties may have it in any letter case.
 func spelledFeature(name string) string {
-	for _, known := range conflict.KnownFeatures() {
+	for _, known := range feature.Known() {
 		if strings.EqualFold(known, name) {
 			return known
 		}

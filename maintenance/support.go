@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
@@ -45,9 +45,8 @@ func checkNoCatalog(p *action.Protocol) error {
 // checkSupported returns an error unless this package knows all requirements of a table for its writers. An unknown
 // feature may need files that nothing refers to in a known way.
 func checkSupported(p *action.Protocol, m *action.Metadata) error {
-	known := conflict.KnownFeatures()
 	for _, name := range slices.Concat(p.ReaderFeatures, p.WriterFeatures) {
-		if !slices.Contains(known, name) {
+		if !feature.IsKnown(name) {
 			return fmt.Errorf("maintenance: table feature %s is not known: %w",
 				name, &deltalog.UnsupportedError{Features: []string{name}})
 		}

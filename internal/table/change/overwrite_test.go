@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -70,7 +71,7 @@ func redefine(t *testing.T, table *deltaskip.Table, edit func(*action.Metadata))
 	m.Configuration = map[string]string{}
 	maps.Copy(m.Configuration, txn.Metadata.Configuration)
 	edit(&m)
-	p, err := conflict.ProtocolFor(&m, txn.Protocol)
+	p, err := feature.ProtocolFor(&m, txn.Protocol)
 	if err == nil {
 		txn.Actions = []action.Action{p, &m}
 		_, err = table.Commit(t.Context(), txn)

@@ -19,9 +19,9 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -219,7 +219,7 @@ func TestCompactRefuses(t *testing.T) {
 			}
 			changed := *txn.Metadata
 			changed.Configuration = tt.properties
-			protocol, err := conflict.ProtocolFor(&changed, txn.Protocol)
+			protocol, err := feature.ProtocolFor(&changed, txn.Protocol)
 			if err != nil {
 				t.Fatal(err)
 			}

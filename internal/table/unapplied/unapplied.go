@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -62,13 +62,13 @@ func propertiesOf(d definition.Options, existing map[string]string) map[string]s
 }
 
 // supports reports whether a table has a feature, which may be in any letter case.
-func supports(head *deltalog.Head, feature string) bool {
-	return slices.ContainsFunc(conflict.KnownFeatures(), func(known string) bool {
-		if !strings.EqualFold(known, feature) {
+func supports(head *deltalog.Head, name string) bool {
+	return slices.ContainsFunc(feature.Known(), func(known string) bool {
+		if !strings.EqualFold(known, name) {
 			return false
 		}
 		have := head.Protocol // an old one has features without listing them
-		needed, err := conflict.ProtocolFor(head.Metadata, have, known)
+		needed, err := feature.ProtocolFor(head.Metadata, have, known)
 		return err == nil && needed.MinWriterVersion == have.MinWriterVersion &&
 			len(needed.WriterFeatures) == len(have.WriterFeatures)
 	})

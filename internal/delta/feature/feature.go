@@ -1,15 +1,15 @@
-package conflict
+// Package feature knows Delta's table features: which ones a protocol supports, and which ones an action or a table's
+// metadata needs. Its callers decide what follows if one is missing.
+package feature
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 )
 
-// A feature describes what this package knows about a table feature. Source: Delta protocol, "Valid Feature Names in
+// A feature describes what the library knows about a table feature. Source: Delta protocol, "Valid Feature Names in
 // Table Features", and its RFCs.
 type feature struct {
 	reader, writer int // the legacy versions that imply the feature; 0 if none does
@@ -21,12 +21,12 @@ type feature struct {
 	// their own check, or are handled by rebasing.
 	bindsWriters bool
 	// bindsMetadata is set if the feature has rules for new metadata that this library doesn't implement. They affect
-	// neither conflicts nor rebasing, so they are up to the caller: see checkAlterable.
+	// neither conflicts nor rebasing, so they are up to the caller.
 	bindsMetadata bool
 }
 
 // features are the known table features. Each comment names the party that honours the feature when a transaction is
-// committed: the committer, or the caller, which wrote the data files.
+// committed: the committer, or the caller, which wrote the data files. The checks are in package conflict.
 //
 // adaptiveMetadata is left out on purpose. Its commits can change files through manifests: see checkHiddenFiles.
 var features = map[string]feature{
@@ -81,27 +81,34 @@ var features = map[string]feature{
 	"timestampNanos": {bindsMetadata: true, readers: true},
 }
 
-// KnownFeatures returns the table features that this package can check conflicts under, in alphabetical order.
-func KnownFeatures() []string { return slices.Sorted(maps.Keys(features)) }
+// Known returns the features that the library knows, in alphabetical order.
+func Known() []string { return slices.Sorted(maps.Keys(features)) }
 
-var knownFeatures = setOf(KnownFeatures())
+// IsKnown reports whether the library knows a feature.
+func IsKnown(name string) bool { return known[name] }
 
-// featureSet returns the features that a writer honours. nil means the known ones.
-func featureSet(names []string) map[string]bool {
-	if names == nil {
-		return knownFeatures
-	}
-	return setOf(names)
+// BindsWriters reports whether merely supporting a known feature places requirements on every commit.
+func BindsWriters(name string) bool { return features[name].bindsWriters }
+
+// BindsMetadata reports whether a known feature has rules for new metadata that the library doesn't implement.
+func BindsMetadata(name string) bool { return features[name].bindsMetadata }
+
+// MustListForReaders reports whether a protocol that lists a known feature for writers must also list it for readers.
+// Delta 3.1 lists columnMapping for writers only, when it upgrades a table from reader version 2. So features with a
+// legacy reader version are exempt.
+func MustListForReaders(name string) bool {
+	f := features[name]
+	return f.readers && f.reader == 0
 }
 
 // These protocol versions list their features by name and imply none. They are also the highest versions.
 const (
-	listingReader = 3
-	listingWriter = 7
+	ListingReader = 3
+	ListingWriter = 7
 )
 
-// supports reports whether a protocol supports a feature: it lists the feature, or implies it by its versions.
-func supports(p *action.Protocol, name string) bool {
+// Supports reports whether a protocol supports a feature: it lists the feature, or implies it by its versions.
+func Supports(p *action.Protocol, name string) bool {
 	if p == nil {
 		return false
 	}
@@ -116,16 +123,45 @@ func supports(p *action.Protocol, name string) bool {
 	return false
 }
 
+// Lacks reports whether a protocol supports a feature under none of its names.
+func Lacks(p *action.Protocol, name string) bool {
+	if name == "timestampNtz" && Supports(p, "timestampWithoutTimezone") {
+		return false
+	}
+	return !Supports(p, name) && !Supports(p, name+"-preview") && !Supports(p, name+"-dev")
+}
+
 // impliedBy reports whether the versions of a protocol imply the feature.
 func (f feature) impliedBy(p *action.Protocol) bool {
-	byReader := f.reader == 0 || p.MinReaderVersion < listingReader && p.MinReaderVersion >= f.reader
-	byWriter := f.writer != 0 && p.MinWriterVersion < listingWriter && p.MinWriterVersion >= f.writer
+	byReader := f.reader == 0 || p.MinReaderVersion < ListingReader && p.MinReaderVersion >= f.reader
+	byWriter := f.writer != 0 && p.MinWriterVersion < ListingWriter && p.MinWriterVersion >= f.writer
 	return byReader && byWriter
 }
 
-// supported returns the names of all features that a protocol supports.
-func supported(p *action.Protocol) map[string]bool {
-	names := map[string]bool{}
+// A Set has the names of some features. It must not be changed.
+type Set map[string]bool
+
+var known = setOf(Known())
+
+// Honoured returns the features that a writer honours, given their names. nil means the known ones.
+func Honoured(names []string) Set {
+	if names == nil {
+		return known
+	}
+	return setOf(names)
+}
+
+func setOf(names []string) Set {
+	set := make(Set, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
+}
+
+// Supported returns all features that a protocol supports.
+func Supported(p *action.Protocol) Set {
+	names := Set{}
 	if p == nil {
 		return names
 	}
@@ -133,36 +169,28 @@ func supported(p *action.Protocol) map[string]bool {
 		names[name] = true
 	}
 	for name := range features {
-		if supports(p, name) {
+		if Supports(p, name) {
 			names[name] = true
 		}
 	}
 	return names
 }
 
-func setOf(names []string) map[string]bool {
-	set := make(map[string]bool, len(names))
-	for _, name := range names {
-		set[name] = true
-	}
-	return set
-}
-
-// missingFrom returns the features of p that are not in names, in alphabetical order.
-func missingFrom(names map[string]bool, p *action.Protocol) []string {
+// Missing returns the features of p that are not in the set, in alphabetical order.
+func (s Set) Missing(p *action.Protocol) []string {
 	if p == nil {
 		return nil
 	}
 	var missing []string
 	for _, list := range [][]string{p.ReaderFeatures, p.WriterFeatures} {
 		for _, name := range list {
-			if !names[name] {
+			if !s[name] {
 				missing = append(missing, name)
 			}
 		}
 	}
 	for _, f := range legacyFeatures {
-		if f.impliedBy(p) && !names[f.name] {
+		if f.impliedBy(p) && !s[f.name] {
 			missing = append(missing, f.name)
 		}
 	}
@@ -178,7 +206,7 @@ type namedFeature struct {
 
 // legacyFeatures are the features that a protocol may imply by its versions.
 var legacyFeatures = func() (legacy []*namedFeature) {
-	for _, name := range KnownFeatures() {
+	for _, name := range Known() {
 		if f := features[name]; f.writer != 0 {
 			legacy = append(legacy, &namedFeature{name, f})
 		}
@@ -189,81 +217,12 @@ var legacyFeatures = func() (legacy []*namedFeature) {
 // catalogFeatures are the names, old and new, of the feature that a catalog decides on the table's versions.
 var catalogFeatures = []string{"catalogManaged", "catalogManaged-preview", "catalogOwned-preview"}
 
-// catalogFeatureOf returns the name of that feature if a protocol supports it, or "".
-func catalogFeatureOf(p *action.Protocol) string {
+// Catalog returns the feature by which a protocol lets a catalog decide on the table's versions, or "".
+func Catalog(p *action.Protocol) string {
 	for _, name := range catalogFeatures {
-		if supports(p, name) {
+		if Supports(p, name) {
 			return name
 		}
 	}
 	return ""
-}
-
-// includes has the features that other features require.
-var includes = map[string][]string{
-	"clustering": {"domainMetadata"}, "rowTracking": {"domainMetadata"}, "variantShredding": {"variantType"},
-	"icebergCompatV1": {"columnMapping"}, "icebergCompatV2": {"columnMapping"},
-	"icebergCompatV3": {"columnMapping", "rowTracking"},
-	"catalogManaged":  {"inCommitTimestamp"},
-	"collations":      {"domainMetadata"}, "collations-preview": {"domainMetadata"},
-	"icebergWriterCompatV1": {"icebergCompatV2"}, "icebergWriterCompatV3": {"icebergCompatV3"},
-	"columnMappingUsageTracking": {"columnMapping"}, "timestampNanos": {"timestampNtz"},
-}
-
-// basicFeatures are the features of writer version 2. Delta's own writers give them to every table.
-var basicFeatures = []string{"appendOnly", "invariants"}
-
-// ProtocolFor returns the lowest protocol for a table with the given metadata. It supports what the metadata needs, the
-// features named in more, and those of before, the table's current protocol; before is nil for a new table. If before
-// supports all of them, the result is before. Neither of its versions is ever lowered.
-func ProtocolFor(m *action.Metadata, before *action.Protocol, more ...string) (*action.Protocol, error) {
-	wanted := slices.Clone(more)
-	for _, n := range metadataNeeds(m) {
-		wanted = append(wanted, n.feature)
-	}
-	for i := 0; i < len(wanted); i++ { // grows by the features that others include
-		if _, known := features[wanted[i]]; !known {
-			return nil, fmt.Errorf("conflict: table feature %s is not known", wanted[i])
-		}
-		wanted = append(wanted, includes[wanted[i]]...)
-	}
-	if before != nil &&
-		!slices.ContainsFunc(wanted, func(name string) bool { return need{feature: name}.lacks(before) }) {
-		return before, nil
-	}
-	wanted = slices.AppendSeq(wanted, maps.Keys(supported(before)))
-	wanted = append(wanted, basicFeatures...)
-	slices.Sort(wanted)
-	wanted = slices.Compact(wanted)
-	least := cmp.Or(before, &action.Protocol{})
-	if p := legacyProtocol(wanted); p != nil && least.MinWriterVersion < listingWriter {
-		p.MinReaderVersion = max(p.MinReaderVersion, least.MinReaderVersion)
-		p.MinWriterVersion = max(p.MinWriterVersion, least.MinWriterVersion)
-		return p, nil
-	}
-	p := &action.Protocol{MinReaderVersion: 1, MinWriterVersion: listingWriter, WriterFeatures: wanted}
-	if least.MinReaderVersion > 1 {
-		p.MinReaderVersion, p.ReaderFeatures = listingReader, []string{}
-	}
-	for _, name := range wanted {
-		if features[name].readers {
-			// Delta on Spark writes reader version 2 if column mapping is the only one, which some readers reject.
-			p.MinReaderVersion = listingReader
-			p.ReaderFeatures = append(p.ReaderFeatures, name)
-		}
-	}
-	return p, nil
-}
-
-// legacyProtocol returns the lowest protocol whose versions imply the given features, or nil if some have to be listed.
-func legacyProtocol(wanted []string) *action.Protocol {
-	p := &action.Protocol{MinReaderVersion: 1, MinWriterVersion: 1}
-	for _, name := range wanted {
-		f := features[name]
-		if f.writer == 0 {
-			return nil
-		}
-		p.MinReaderVersion, p.MinWriterVersion = max(p.MinReaderVersion, f.reader), max(p.MinWriterVersion, f.writer)
-	}
-	return p
 }

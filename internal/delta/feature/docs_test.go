@@ -1,4 +1,4 @@
-package conflict
+package feature
 
 import (
 	"os"
@@ -12,7 +12,7 @@ import (
 
 // TestDocumentedFeatures compares the table in docs/features.md with the features that the code knows.
 func TestDocumentedFeatures(t *testing.T) {
-	text, err := os.ReadFile("../docs/features.md")
+	text, err := os.ReadFile("../../../docs/features.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,14 +29,14 @@ func TestDocumentedFeatures(t *testing.T) {
 			if readers != (cells[1] == "all") {
 				t.Errorf("%s is said to be needed by %s", name, cells[1])
 			}
-			catalog := catalogFeatureOf(&action.Protocol{WriterFeatures: []string{name}}) != ""
+			catalog := Catalog(&action.Protocol{WriterFeatures: []string{name}}) != ""
 			opens := !readers || catalog || slices.Contains(deltalog.ReaderFeatures(), name)
 			if opens == (cells[2] == "no") || catalog != strings.Contains(cells[2], "catalog") {
 				t.Errorf("%s is said to be read: %s", name, cells[2])
 			}
 		}
 	}
-	if slices.Sort(documented); !slices.Equal(documented, KnownFeatures()) {
-		t.Errorf("documented: %v\nknown: %v", documented, KnownFeatures())
+	if slices.Sort(documented); !slices.Equal(documented, Known()) {
+		t.Errorf("documented: %v\nknown: %v", documented, Known())
 	}
 }

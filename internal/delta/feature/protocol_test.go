@@ -1,12 +1,26 @@
-package conflict
+package feature
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deltaskip/deltaskip/action"
 )
+
+// metadataOf returns the metadata of a table with one integer column, and with properties of the form key=value.
+func metadataOf(properties ...string) *action.Metadata {
+	m := &action.Metadata{
+		SchemaString:  `{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`,
+		Configuration: map[string]string{},
+	}
+	for _, p := range properties {
+		key, value, _ := strings.Cut(p, "=")
+		m.Configuration[key] = value
+	}
+	return m
+}
 
 func TestProtocolFor(t *testing.T) {
 	basic := &action.Protocol{MinReaderVersion: 1, MinWriterVersion: 2}
@@ -47,7 +61,7 @@ func TestProtocolFor(t *testing.T) {
 			want: listed(nil, "appendOnly", "checkConstraints", "domainMetadata", "invariants")},
 	}
 	for _, tt := range tests {
-		m := parse(t, table(tt.properties...))[0].(*action.Metadata)
+		m := metadataOf(tt.properties...)
 		got, err := ProtocolFor(m, tt.before, tt.more...)
 		if diff := cmp.Diff(tt.want, got); err != nil || diff != "" {
 			t.Errorf("%s: %v\n%s", tt.name, err, diff)
