@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 )
 
@@ -29,8 +30,8 @@ func TestEvictionHidesNoRestoreFromACollector(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		mustCommit(t, c, readTxn(t, store), add(name))
 	}
-	header := offerHeader{TableID: c.Head().Metadata.ID, ReadVersion: 1, ReadTxnID: "of a commit that is gone"}
-	offered := &offeredTxn{offerHeader: header}
+	header := offerfile.Header{TableID: c.Head().Metadata.ID, ReadVersion: 1, ReadTxnID: "of a commit that is gone"}
+	offered := &offerfile.Txn{Header: header}
 	for _, want := range []string{"restored", "evicted"} {
 		if _, err := c.contenderOf(offered, c.Head(), ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a refusal with %q", err, want)

@@ -27,7 +27,7 @@ import (
 //	   ▲                                                     │      read version, and against the members before it
 //	   └────────── follows the log ◄──── one version ◄───────┘      which names its members, and the offers it refused
 //
-//	commit_shared_offer.go     the file of an offer
+//	commit_shared_offer.go     a transaction as an offer, and back; package offerfile has the format
 //	commit_shared_writer.go    offering, and finding the decision
 //	commit_shared_wait.go      following the log until then
 //	commit_shared_collect.go   the loop of a collector, which lists, reads and deletes offers
@@ -48,7 +48,7 @@ const SharedVersionsProperty = "deltaskip.sharedVersions"
 
 const (
 	// minFileRetention is the least time for which VACUUM must keep unreferenced files. It is far more than
-	// offerLifetime.
+	// offerfile.Lifetime.
 	minFileRetention = time.Hour
 	// stormRaces is after how many lost races of one transaction a committer reports [StormSeen].
 	stormRaces = 10
@@ -232,7 +232,7 @@ func (s *SharedVersion) writeTo(info *action.CommitInfo) {
 
 // decides reports whether a commit accepts or refuses an offer. refusal is empty if it accepts all of it.
 func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool) {
-	if c.Info == nil || !bytes.Contains(c.Info.Get(offersKey), []byte(offer.id)) { // ids need no escapes
+	if c.Info == nil || !bytes.Contains(c.Info.Get(offersKey), []byte(offer.ID)) { // ids need no escapes
 		return "", false
 	}
 	s, name := SharedVersionOf(c), offer.String()

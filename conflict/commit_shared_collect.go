@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/commit/pacing"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
@@ -82,7 +83,7 @@ type pendingOffer struct {
 	refusal   string         // why the next version refuses all of it; empty if there is no reason so far
 	decided   bool
 
-	offered []*offeredTxn    // nil until it is decoded
+	offered []*offerfile.Txn // nil until it is decoded
 	members []*offeredMember // those that may still be accepted, rebased up to searched; nil before the first check
 	failure error            // why the first dropped member can't be accepted
 }
@@ -247,7 +248,7 @@ func (k *collector) sitOut(ctx context.Context, step pacing.Step) error {
 		k.takeListing() // it is outdated
 		k.hurried = false
 	}
-	if k.held > offerLifetime/2 { // offers of this process must not expire: they are taken in again
+	if k.held > offerfile.Lifetime/2 { // offers of this process must not expire: they are taken in again
 		k.pending = nil
 	}
 	return err
@@ -385,7 +386,7 @@ func (k *collector) startListing(ctx context.Context) {
 	var listing sync.WaitGroup
 	listing.Go(func() {
 		defer host.Recover(new(error))
-		for e, err := range k.c.log.Guarded().List(ctx, offersDir, after) {
+		for e, err := range k.c.log.Guarded().List(ctx, offerfile.Dir, after) {
 			if err != nil || len(entries) == maxOffersListed {
 				k.c.suspendIfRefused(err)
 				return
@@ -404,17 +405,17 @@ func (k *collector) startListing(ctx context.Context) {
 // Offers before that were left behind by writers that died. Now and then, a listing goes back to delete them.
 func (k *collector) listingStart() string {
 	next := k.c.Head().Version + 1
-	from := next - offerWindow
+	from := next - offerfile.Window
 	switch {
 	case next%fullSweepEvery == 0:
 		from = 0
 	case k.wrote.IsZero() || next%sweepEvery == 0:
-		from -= offerWindow
+		from -= offerfile.Window
 	}
 	if from <= 0 {
 		return ""
 	}
-	return offerName{from: from}.path()
+	return offerName{From: from}.Path()
 }
 
 // takeListing waits for the listing that is under way, if there is one.
@@ -445,10 +446,10 @@ func (k *collector) readOffers(ctx context.Context, entries []logstore.Entry) {
 	fresh, stale := k.sortOut(entries)
 	k.delete(ctx, stale)
 	eachAtOnce(fresh, func(p *pendingOffer) {
-		data, entry, err := k.c.log.Guarded().Get(ctx, p.path(), maxOfferBytes)
+		data, entry, err := k.c.log.Guarded().Get(ctx, p.Path(), offerfile.MaxBytes)
 		k.c.suspendIfRefused(err)
 		if errors.Is(err, logstore.ErrTooLarge) {
-			p.refuse(offerTooLarge(entry.Size))
+			p.refuse(offerfile.TooLarge(entry.Size))
 		} else if err == nil { // otherwise it has been deleted, or the next round reads it
 			p.data = append([]byte{}, data...)
 		}
@@ -484,21 +485,21 @@ func (k *collector) sortOut(entries []logstore.Entry) (fresh []*pendingOffer, st
 	settled := map[offerName]bool{}
 	for _, e := range entries {
 		base := path.Base(e.Name)
-		left := offerLifetime - storeNow.Sub(e.ModTime)
-		name, isOffer := parseOfferName(base)
+		left := offerfile.Lifetime - storeNow.Sub(e.ModTime)
+		name, isOffer := offerfile.ParseName(base)
 		switch {
-		case strings.HasPrefix(base, turnRequestPrefix):
+		case strings.HasPrefix(base, offerfile.TurnRequestPrefix):
 			stale = append(stale, e.Name)
 		case !isOffer: // a temporary file of the store, or something of a later release
 		case k.settled[name]:
 			settled[name] = true
 		case held[name]:
-		case left <= 0 || name.last() < next:
+		case left <= 0 || name.Last() < next:
 			settled[name] = true
 			stale = append(stale, e.Name)
 		case len(held)+len(fresh) < maxOffersHeld && bytes < maxBytesHeld:
 			fresh = append(fresh, &pendingOffer{offerName: name, expires: now.Add(left)})
-			bytes += min(e.Size, maxOfferBytes)
+			bytes += min(e.Size, offerfile.MaxBytes)
 		}
 	}
 	for _, o := range own {
@@ -515,7 +516,7 @@ func (k *collector) addOwnOffers() (added bool) {
 		if !k.settled[o.offerName] &&
 			!slices.ContainsFunc(k.pending, func(p *pendingOffer) bool { return p.offerName == o.offerName }) {
 			p := &pendingOffer{
-				offerName: o.offerName, own: o, data: o.data, expires: k.c.o.Clock.Now().Add(offerLifetime),
+				offerName: o.offerName, own: o, data: o.data, expires: k.c.o.Clock.Now().Add(offerfile.Lifetime),
 			}
 			if k.c.isStale(o) {
 				p.refusal = errVacuumed.Error()
@@ -539,7 +540,7 @@ func (k *collector) dropDecided(ctx context.Context) {
 		if p.decided {
 			k.settled[p.offerName] = true
 			if p.own == nil || p.own.stored.Load() {
-				files = append(files, p.path())
+				files = append(files, p.Path())
 			}
 		}
 		return p.decided

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 )
 
 // offering returns a table in which a collector seems to be at work, and a queue whose groups are offered to it.
@@ -30,12 +31,12 @@ func offering(t *testing.T, options GroupOptions) (office, *queue) {
 // awaitOffer waits until the group of a queue is offered, and returns the only offer.
 func (o office) awaitOffer() (name string, data []byte) {
 	time.Sleep(time.Second + time.Millisecond)
-	for e := range o.store.List(o.Context(), offersDir, "") {
+	for e := range o.store.List(o.Context(), offerfile.Dir, "") {
 		if data != nil {
 			o.Fatal("there are several offers")
 		}
 		name = e.Name
-		data, _, _ = o.store.Get(o.Context(), name, maxOfferBytes)
+		data, _, _ = o.store.Get(o.Context(), name, offerfile.MaxBytes)
 	}
 	return name, data
 }
@@ -91,7 +92,7 @@ func TestAGroupIsCommittedIfTheCollectorDoesNotKnowGroups(t *testing.T) {
 		if !bytes.Contains(seal, []byte(`Offer":1,`)) || !bytes.Contains(header, []byte(member)) {
 			t.Fatalf("the offer is %s", data)
 		}
-		o.put(name, string(sealOffer(bytes.ReplaceAll(body, []byte(member), []byte(`"unknown"`)))))
+		o.put(name, string(offerfile.Seal(bytes.ReplaceAll(body, []byte(member), []byte(`"unknown"`)))))
 		o.wantVersions("[]-1", "[a b]-0") // the writer has tried again
 		if a, b := q.version("a"), q.version("b"); a != 3 || b != 3 {
 			t.Errorf("versions %d and %d", a, b)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -43,7 +44,7 @@ func TestLockedOffersAmongOthersSuspendNothing(t *testing.T) {
 
 func TestSharingResumesWithinAnHourOfALongRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newOffice(t).refusedCommitter(offersDir)
+		c := newOffice(t).refusedCommitter(offerfile.Dir)
 		for range 100 {
 			c.suspendIfRefused(logstore.ErrDenied)
 			time.Sleep(time.Hour)

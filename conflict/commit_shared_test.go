@@ -13,11 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
@@ -68,16 +67,16 @@ func (o office) file(txn *Transaction, options Options) (offerName, []byte) {
 	if err != nil {
 		o.Fatal(err)
 	}
-	body, err := f.encode(false)
+	body, err := encodeOffered(f, false)
 	if err != nil {
 		o.Fatal(err)
 	}
-	return offerName{txn.ReadVersion + 1, uuid.NewString()}, sealOffer(body)
+	return offerfile.NewName(txn.ReadVersion + 1), offerfile.Seal(body)
 }
 
 func (o office) offer(txn *Transaction) offerName {
 	name, data := o.file(txn, Options{Mode: Stats})
-	o.put(name.path(), string(data))
+	o.put(name.Path(), string(data))
 	return name
 }
 
@@ -95,8 +94,8 @@ func (o office) collect() (versions []string, commits []*deltalog.Commit) {
 	for _, commit := range commits {
 		versions = append(versions, fmt.Sprintf("%v-%d", Members(commit), len(SharedVersionOf(commit).Refused)))
 	}
-	for e := range o.store.List(o.Context(), offersDir, "") {
-		if _, isOffer := parseOfferName(path.Base(e.Name)); isOffer {
+	for e := range o.store.List(o.Context(), offerfile.Dir, "") {
+		if _, isOffer := offerfile.ParseName(path.Base(e.Name)); isOffer {
 			o.Errorf("%s is left", e.Name)
 		}
 	}
@@ -204,7 +203,7 @@ func TestTheMarksOfOffersFollowACompaction(t *testing.T) {
 			txn.MarksRowsRead = true
 			first[*action.Add](txn.Actions).DeletionVector = &inline[0]
 			name, data := o.file(txn, Options{Mode: Stats, RowLevel: true, Compaction: true})
-			o.put(name.path(), string(data))
+			o.put(name.Path(), string(data))
 		}
 		info := &action.CommitInfo{}
 		sources := []CompactionSource{{Path: "a", NumRecords: 5}, {Path: "b", NumRecords: 5}}
@@ -251,7 +250,7 @@ func TestTheWritersOptionsDecide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)
 		likeDelta, data := o.file(thatReads(o.txn("off", add("a")), "id = 1"), Options{})
-		o.put(likeDelta.path(), string(data))
+		o.put(likeDelta.Path(), string(data))
 		o.offer(thatReads(o.txn("stats", add("b")), "id = 1"))
 		o.put(deltalog.CommitName(1), add("winner", statsOfID(5)))
 		refusal, _ := decides(o.wantVersions("[stats]-1")[0], likeDelta)
@@ -266,7 +265,7 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 	edit := func(old, new string) func([]byte) []byte {
 		return func(data []byte) []byte {
 			_, body, _ := bytes.Cut(data, []byte("\n"))
-			return sealOffer(bytes.Replace(body, []byte(old), []byte(new), 1))
+			return offerfile.Seal(bytes.Replace(body, []byte(old), []byte(new), 1))
 		}
 	}
 	for reason, damage := range map[string]func([]byte) []byte{
@@ -275,7 +274,7 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 		"format 2": func(data []byte) []byte {
 			return bytes.Replace(data, []byte(`Offer":1`), []byte(`Offer":2`), 1)
 		},
-		"the limit is":      func(data []byte) []byte { return append(data, make([]byte, maxOfferBytes)...) },
+		"the limit is":      func(data []byte) []byte { return append(data, make([]byte, offerfile.MaxBytes)...) },
 		"unknown field":     edit(`"tableId"`, `"onlyOnSundays":true,"tableId"`),
 		"another table":     edit(`"tableId":"t"`, `"tableId":"u"`),
 		"metadata":          edit(`"definition":"`, `"definition":"0`),
@@ -290,8 +289,8 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOffice(t)
 			name, data := o.file(o.txn("bad", add("x"), add("y")), Options{})
-			o.put(name.path(), string(damage(data)))
-			o.put(offersDir+"/something else", "is left alone")
+			o.put(name.Path(), string(damage(data)))
+			o.put(offerfile.Dir+"/something else", "is left alone")
 			o.offer(o.txn("good", add("good")))
 			if refusal, _ := decides(o.wantVersions("[good]-1")[0], name); !strings.Contains(refusal, reason) {
 				t.Errorf("refused because %q, want %q", refusal, reason)
@@ -303,15 +302,15 @@ func TestABadOfferCostsOnlyItself(t *testing.T) {
 // Invariant 12.
 func TestOffersThatWereLeftBehindAreDeleted(t *testing.T) {
 	for name, meanwhile := range map[string]func(o office, offer offerName, data []byte){
-		"too old": func(office, offerName, []byte) { time.Sleep(offerLifetime) },
+		"too old": func(office, offerName, []byte) { time.Sleep(offerfile.Lifetime) },
 		"its last version has passed": func(o office, offer offerName, _ []byte) {
-			for v := offer.from; v <= offer.last(); v++ {
+			for v := offer.From; v <= offer.Last(); v++ {
 				o.put(deltalog.CommitName(v), `{"commitInfo":{}}`)
 			}
 		},
 		"accepted by a collector that died before deleting it": func(o office, offer offerName, data []byte) {
 			o.wantVersions("[a]-0")
-			o.put(offer.path(), string(data))
+			o.put(offer.Path(), string(data))
 		},
 		"withdrawn": func(o office, offer offerName, _ []byte) {
 			c := newCommitter(o, storetest.Faulty(o.store,
@@ -319,7 +318,7 @@ func TestOffersThatWereLeftBehindAreDeleted(t *testing.T) {
 			defer c.Close()
 			for range 2 {
 				fate, err := c.Resolve(o.Context(),
-					&OutcomeUnknownError{Version: offer.from, TxnID: "a", Offer: offer.String()})
+					&OutcomeUnknownError{Version: offer.From, TxnID: "a", Offer: offer.String()})
 				if fate != Lost || err != nil || c.Head().Version != 1 {
 					o.Errorf("%v, %v, at version %d", fate, err, c.Head().Version)
 				}
@@ -330,7 +329,7 @@ func TestOffersThatWereLeftBehindAreDeleted(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := newOffice(t)
 				offer, data := o.file(o.txn("a", add("a")), Options{})
-				o.put(offer.path(), string(data))
+				o.put(offer.Path(), string(data))
 				meanwhile(o, offer, data)
 				o.wantVersions()
 			})
@@ -502,8 +501,8 @@ func TestOffersCoverTheirReads(t *testing.T) {
 			t.Errorf("%s is offered as %q, %v", tt.read, got, err)
 		}
 	}
-	binary := &offeredTxn{offerHeader: offerHeader{Reads: []string{"s = '\xff'"}}, info: &action.CommitInfo{}}
-	if _, err := binary.encode(false); err == nil {
+	binary := &offerfile.Txn{Header: offerfile.Header{Reads: []string{"s = '\xff'"}}, Info: &action.CommitInfo{}}
+	if _, err := encodeOffered(binary, false); err == nil {
 		t.Error("a read that isn't UTF-8 is offered")
 	}
 }
@@ -526,10 +525,10 @@ func FuzzOffer(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOffice(t, basicProtocol, table(sharesVersions), add("old"))
 			good := o.txn("good", add("good"))
-			body = strings.Replace(body, "DEFINITION", definitionHash(good.Protocol, good.Metadata), 1)
+			body = strings.Replace(body, "DEFINITION", offerfile.DefinitionHash(good.Protocol, good.Metadata), 1)
 			o.offer(good)
-			name := offerName{1, uuid.NewString()}
-			o.put(name.path(), string(sealOffer([]byte(body))))
+			name := offerfile.NewName(1)
+			o.put(name.Path(), string(offerfile.Seal([]byte(body))))
 			_, commits := o.collect()
 			if len(commits) == 0 || !Holds(commits[0], "good") {
 				t.Fatal("the other offer was not accepted")
@@ -615,7 +614,7 @@ func TestOffersBesideTheFirstRelease(t *testing.T) {
 			if bytes.Contains(body, []byte(member)) != tt.want || !bytes.Contains(seal, []byte(`Offer":1,`)) {
 				t.Errorf("the offer is %s", data)
 			}
-			o.put(name.path(), string(sealOffer(bytes.Replace(body, []byte(member), nil, 1))))
+			o.put(name.Path(), string(offerfile.Seal(bytes.Replace(body, []byte(member), nil, 1))))
 		}
 		o.wantVersions("[append]-0", "[insert]-0", "[delete]-0", "[update]-0")
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -237,7 +238,7 @@ func TestACollectorGoesOnWhileOffersWaitForEachOther(t *testing.T) {
 		const versions = maxSingles + 2
 		offered := 1
 		g := leading(t, storetest.Distant(storetest.Faulty(o.store, func(c storetest.Call) storetest.Fault {
-			if c.Op == storetest.List && c.Name == offersDir && offered <= versions {
+			if c.Op == storetest.List && c.Name == offerfile.Dir && offered <= versions {
 				o.offer(o.txn(fmt.Sprint(offered), add(fmt.Sprint(offered))))
 				offered++
 			}

@@ -121,7 +121,7 @@ func (w *offerWaiter) store(ctx context.Context) error {
 	checking.Go(func() error { return w.c.checkNotReplaced(ctx, known) })
 	writing, cancel := alarm.WithTimeout(ctx, max(w.c.writer.Timeout(pacing.MaxPatience), minOfferTime))
 	defer cancel()
-	if err := w.c.log.Guarded().Put(writing, w.offer.path(), w.offer.data); err != nil && ctx.Err() == nil {
+	if err := w.c.log.Guarded().Put(writing, w.offer.Path(), w.offer.data); err != nil && ctx.Err() == nil {
 		w.c.suspendIfRefused(err)
 		w.c.startCollector(maxSingles)
 	}

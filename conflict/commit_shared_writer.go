@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 )
 
 // This file keeps offers exactly-once. It decides which transactions may be offered, and what the log says about an
@@ -34,7 +34,7 @@ type ownOffer struct {
 
 // isStale reports whether an offer has waited so long that its writer must judge its files again.
 func (c *Committer) isStale(o *ownOffer) bool {
-	return c.since(o.made) >= offerLifetime
+	return c.since(o.made) >= offerfile.Lifetime
 }
 
 // sharesVersions reports whether the members' table has shared versions.
@@ -110,7 +110,7 @@ func (g *commitGroup) tryOffer(ctx context.Context) bool {
 func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	from, newest := g.offeredFrom(), g.c.tail.newestState()
 	// The writer must be able to follow the log from there, and the offer needs versions in which to be accepted.
-	if _, known := g.c.tail.since(g.table, from); !known || newest == nil || newest.Version-from > offerWindow/2 {
+	if _, known := g.c.tail.since(g.table, from); !known || newest == nil || newest.Version-from > offerfile.Window/2 {
 		return nil
 	}
 	if !g.mayOffer() || !g.mayWrite(newest.Version+1) {
@@ -122,7 +122,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	if slices.ContainsFunc(g.members, unsure) || slices.ContainsFunc(g.members, g.c.inDanger) {
 		return nil
 	}
-	o := &ownOffer{offerName: offerName{from, uuid.NewString()}, raced: g.pacer.Count > 0, made: g.c.now()}
+	o := &ownOffer{offerName: offerfile.NewName(from), raced: g.pacer.Count > 0, made: g.c.now()}
 	g.offer = o // before callers are told what to resolve if they leave
 	err := g.fillOffer(ctx, o)
 	if err == nil && len(g.members) > 0 && g.c.watch != nil {
@@ -156,19 +156,19 @@ func (g *commitGroup) fillOffer(ctx context.Context, o *ownOffer) error {
 		if err != nil {
 			return err
 		}
-		part, err := f.encode(inGroup)
+		part, err := encodeOffered(f, inGroup)
 		if err != nil {
 			return err
 		}
 		if size := len(body) + len(part); size > g.c.offerRoom() {
-			return offerTooLarge(int64(size))
+			return offerfile.TooLarge(int64(size))
 		}
 		body = append(body, part...)
 		o.txnIDs = append(o.txnIDs, t.info.TxnID())
 		o.calls = append(o.calls, calls)
 		return nil
 	}
-	defer func() { o.data = sealOffer(body) }()
+	defer func() { o.data = offerfile.Seal(body) }()
 	if g.blind() {
 		t, err := g.fold(ctx)
 		if t == nil || err != nil {
@@ -229,7 +229,7 @@ type offerSearch struct {
 }
 
 func (c *Committer) newOfferSearch(offer offerName, table string, txnIDs ...string) *offerSearch {
-	s := &offerSearch{c: c, offer: offer, table: table, next: offer.from}
+	s := &offerSearch{c: c, offer: offer, table: table, next: offer.From}
 	for _, id := range txnIDs {
 		put(&s.missing, id, true)
 	}
@@ -250,7 +250,7 @@ func (s *offerSearch) advance(ctx context.Context) (*decision, error) {
 
 // advanceTo is like advance, for the versions up to a given one.
 func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, error) {
-	for commit, err := range s.c.commitsBetween(ctx, s.table, s.next, min(version, s.offer.last())) {
+	for commit, err := range s.c.commitsBetween(ctx, s.table, s.next, min(version, s.offer.Last())) {
 		if err != nil {
 			return nil, err
 		}
@@ -269,8 +269,8 @@ func (s *offerSearch) advanceTo(ctx context.Context, version int64) (*decision, 
 			return &s.found, nil
 		}
 	}
-	if version >= s.offer.last() {
-		s.found.refusal = fmt.Sprintf("no version up to %d has accepted it", s.offer.last())
+	if version >= s.offer.Last() {
+		s.found.refusal = fmt.Sprintf("no version up to %d has accepted it", s.offer.Last())
 		return &s.found, nil
 	}
 	return nil, nil
@@ -300,7 +300,7 @@ func (c *Committer) offerAndWait(ctx context.Context, o *ownOffer, table string,
 // resolveOffer finds out what became of an offer. If the log hasn't decided it, it writes a version that refuses the
 // offer. Deleting the file would decide nothing, because a collector may have read it.
 func (c *Committer) resolveOffer(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
-	offer, ok := parseOfferName(e.Offer)
+	offer, ok := offerfile.ParseName(e.Offer)
 	if !ok {
 		return StillOpen, fmt.Errorf("conflict: %q is not the name of an offer", e.Offer)
 	}
@@ -337,7 +337,7 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 	case errors.As(err, &gap) && gap.CleanedUp:
 		// The versions that are left can only prove that it was committed.
 		s, err := FindTransaction(ctx, c.log, txnID,
-			FindOptions{From: offer.from, To: new(offer.last()), Workers: maxFollowed})
+			FindOptions{From: offer.From, To: new(offer.Last()), Workers: maxFollowed})
 		if err != nil {
 			return StillOpen, err
 		}

@@ -7,18 +7,17 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/google/uuid"
-
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 )
 
 // The log has a transaction in one version. The windows of its offers begin or end near that version, or near the end
 // of the log. A window begins beyond the end if the table was restored from a backup.
 func TestOnlyTheWindowOfItsOwnTableDecidesAnOffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const holder = offerWindow + 2
-		const newest = holder + offerWindow + 1
+		const holder = offerfile.Window + 2
+		const newest = holder + offerfile.Window + 1
 		o := newOffice(t)
 		c := newCommitter(t, o.store, CommitOptions{})
 		defer c.Close()
@@ -31,10 +30,10 @@ func TestOnlyTheWindowOfItsOwnTableDecidesAnOffer(t *testing.T) {
 		}
 		id := fmt.Sprint(holder)
 		for _, from := range []int64{1, 2, 3, holder, holder + 1, holder + 2, holder + 3, newest + 1, newest + 2} {
-			offer := offerName{from, uuid.NewString()}
+			offer := offerfile.NewName(from)
 			d, err := c.newOfferSearch(offer, "t", id).advance(t.Context())
-			accepted := from <= holder && holder <= offer.last()
-			decided := accepted || offer.last() <= newest
+			accepted := from <= holder && holder <= offer.Last()
+			decided := accepted || offer.Last() <= newest
 			if err != nil || (d != nil) != decided || decided && (d.commits[id] != nil) != accepted {
 				t.Fatalf("from version %d: %+v, %v", from, d, err)
 			}
@@ -74,9 +73,9 @@ func TestOfferWhoseWindowIsPartlyCleanedUp(t *testing.T) {
 		o.put(deltalog.CommitName(oldest+1), `{"commitInfo":{"txnId":"4"}}`)
 		c := newCommitter(t, o.store, CommitOptions{})
 		defer c.Close()
-		offer := offerName{1, uuid.NewString()}
+		offer := offerfile.NewName(1)
 		for id, want := range map[string]Fate{"2": VersionGone, "4": Landed} {
-			unknown := &OutcomeUnknownError{Version: offer.from, TxnID: id, Offer: offer.String()}
+			unknown := &OutcomeUnknownError{Version: offer.From, TxnID: id, Offer: offer.String()}
 			if got, err := c.Resolve(t.Context(), unknown); got != want || err != nil {
 				t.Errorf("the transaction of version %s: got %v, %v, want %v", id, got, err, want)
 			}
@@ -94,8 +93,8 @@ func TestAnOfferIsNamedAfterTheMembersThatItHas(t *testing.T) {
 		q.submit(t.Context(), "new", replacing(t, o.store, "new", 2))
 		q.submit(t.Context(), "old", old)
 		name, _ := o.awaitOffer()
-		if offer, ok := parseOfferName(path.Base(name)); ok && offer.from != 2 {
-			t.Errorf("the offer is from version %d", offer.from)
+		if offer, ok := offerfile.ParseName(path.Base(name)); ok && offer.From != 2 {
+			t.Errorf("the offer is from version %d", offer.From)
 		}
 		for _, name := range []string{"new", "old"} {
 			q.version(name)

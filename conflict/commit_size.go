@@ -1,6 +1,9 @@
 package conflict
 
-import "github.com/deltaskip/deltaskip/internal/delta/commitsize"
+import (
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
+	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
+)
 
 // This file keeps commits within deltalog.Options.MaxCommitBytes. Only the bytes of a write decide, because rebasing
 // and folding can make a transaction larger or smaller. A version of several transactions that is too large is tried
@@ -58,5 +61,5 @@ func (k *collector) shrink(v *collection, refusal error) error {
 // offerRoom returns how many bytes of transactions this committer puts into an offer. A collector may have a higher
 // limit, so it must not get what this committer would refuse. And a version that refuses the offer must fit, too.
 func (c *Committer) offerRoom() int {
-	return int(min(int64(maxOfferBody), c.maxCommitBytes()-maxRefusalBytes))
+	return int(min(int64(offerfile.MaxBody), c.maxCommitBytes()-maxRefusalBytes))
 }

@@ -139,7 +139,7 @@ func TestACollectorKeepsTheLimitOfACommit(t *testing.T) {
 		o.offer(o.txn("b", add(longName("b", limit/2))))
 		for range damaged { // their refusals need several versions
 			name, _ := o.file(o.txn("damaged", add("damaged")), Options{})
-			o.put(name.path(), "no offer")
+			o.put(name.Path(), "no offer")
 		}
 		o.offer(o.txn("c", add("c")))
 		accepted, refused := o.collectWithin(limit)
