@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
@@ -107,8 +106,7 @@ func (t *Table) checksumHead(ctx context.Context, version int64) (*deltalog.Head
 
 // compare compares a head with the whole state of its version. If they differ, no more checksum files are written.
 func (t *Table) compare(ctx context.Context, head *deltalog.Head) error {
-	ctx = caching.Bypass(ctx)
-	snapshot, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &head.Version})
+	snapshot, err := t.log.Uncached().Snapshot(ctx, deltalog.SnapshotOptions{Version: &head.Version})
 	if err != nil {
 		return err
 	}
@@ -123,8 +121,8 @@ func (t *Table) compare(ctx context.Context, head *deltalog.Head) error {
 // count counts the files of the newest version, and makes their number and size known to the head. A table whose newest
 // version has no checksum file needs this once. It takes a second or two for every million files.
 func (t *Table) count(ctx context.Context) error {
-	ctx = caching.Bypass(ctx) // later comparisons rely on the count
-	snapshot, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &t.Head().Version})
+	log := t.log.Uncached() // later comparisons rely on the count
+	snapshot, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &t.Head().Version})
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // A busy table has a hundred times as many tombstones as files. So our V2 checkpoints keep them in sidecars of their
@@ -73,13 +74,20 @@ func parseTombstoneSidecar(name string, s *action.Sidecar) *tombstoneSidecar {
 }
 
 // openTombstones opens some sidecars as a checkpoint of their own. The caller closes it.
-func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSidecar) (_ *Checkpoint, err error) {
+func (c *Checkpoint) openTombstones(ctx context.Context, sidecars []*tombstoneSidecar) (*Checkpoint, error) {
+	return c.openTombstonesIn(ctx, c.store, sidecars)
+}
+
+// openTombstonesIn is like openTombstones, through another view of the checkpoint's store.
+func (c *Checkpoint) openTombstonesIn(
+	ctx context.Context, store logstore.Store, sidecars []*tombstoneSidecar,
+) (_ *Checkpoint, err error) {
 	names := make([]string, len(sidecars))
 	for i, t := range sidecars {
 		names[i] = t.name
 	}
-	some := &Checkpoint{o: c.o, store: c.store}
-	some.files, err = some.openFiles(ctx, c.store, names)
+	some := &Checkpoint{o: c.o, store: store}
+	some.files, err = some.openFiles(ctx, store, names)
 	if err != nil {
 		c.forgetTop(err)
 		some.Close() // only opened: nothing is lost when closing fails

@@ -151,8 +151,8 @@ func (w *writer) toVerify(kept []*tombstoneSidecar) []*tombstoneSidecar {
 // verifyTombstones compares the row groups of a sidecar with their checksums.
 func (w *writer) verifyTombstones(ctx context.Context, t *tombstoneSidecar) (err error) {
 	defer recovered(t.name, &err)
-	ctx = caching.Bypass(ctx)
-	one, err := w.s.Previous.openTombstones(ctx, []*tombstoneSidecar{t})
+	previous := w.s.Previous
+	one, err := previous.openTombstonesIn(ctx, caching.Uncached(previous.store), []*tombstoneSidecar{t})
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -72,7 +71,7 @@ func (g *commitGroup) comparison() func(context.Context) error {
 // checkID returns an error if the log is that of another table. It is for a transaction that was filled in by hand,
 // which has no commit to compare. A table that is younger than the transaction still has its first commit.
 func (c *Committer) checkID(ctx context.Context, read *action.Metadata) error {
-	data, entry, err := c.log.Guarded().Get(caching.Bypass(ctx), deltalog.CommitName(0), wholeCommit)
+	data, entry, err := c.log.Uncached().Guarded().Get(ctx, deltalog.CommitName(0), wholeCommit)
 	switch {
 	case errors.Is(err, logstore.ErrNotFound):
 		return nil

@@ -12,6 +12,31 @@ import (
 
 // This file connects the log with a disk cache. Package caching has the rules.
 
+// Uncached returns the log without any disk cache, for work that verifies or deletes files. All that is opened through
+// the result reads the store itself. Both logs share everything else.
+func (l *Log) Uncached() *Log {
+	if caching.IsUncached(l.store) {
+		return l
+	}
+	other := *l
+	other.given = caching.Uncached(l.given)
+	other.store = caching.Uncached(l.store)
+	return &other
+}
+
+// uncached returns the snapshot with an uncached log. The checkpoint that is open may still come from a cache.
+func (s *Snapshot) uncached() *Snapshot { return s.through(s.log.Uncached()) }
+
+// through returns a snapshot that shares all with s, but makes its further requests through another log.
+func (s *Snapshot) through(l *Log) *Snapshot {
+	if s.log == l {
+		return s
+	}
+	other := *s
+	other.log = l
+	return &other
+}
+
 // cached returns the store for the contents of commits, checksum files and checkpoints.
 func (l *Log) cached() logstore.Store { return l.SharedState().Cached(l.store) }
 

@@ -155,8 +155,8 @@ func wrap(name string, members []byte) []byte {
 // A snapshot may come from a disk cache. So if the log has one, Validate also reads the version again from the store,
 // and compares that, too.
 func (s *Snapshot) Validate(ctx context.Context) error {
-	cached := caching.Serves(ctx, s.log.cached())
-	ctx = caching.Bypass(ctx)
+	cached := caching.Serves(s.log.cached())
+	s = s.uncached()
 	sum, err := s.checksum(ctx)
 	if sum == nil || err != nil {
 		return err

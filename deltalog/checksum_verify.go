@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -68,7 +67,7 @@ type Verification struct {
 //
 // Compare has no fallback for a damaged checkpoint. Call it within [Snapshot.WithFallback].
 func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
-	ctx = caching.Bypass(ctx)
+	s = s.uncached()
 	c := s.comparison(ctx)
 	v, err := c.run(ctx)
 	if err != nil || s.segment.checksum != nil {
@@ -88,6 +87,7 @@ func (s *Snapshot) Compare(ctx context.Context) (Verification, error) {
 	return v, nil
 }
 
+// comparison returns the comparison of a snapshot, which must be uncached.
 func (s *Snapshot) comparison(ctx context.Context) *comparison {
 	stored := sync.OnceValues(func() (summary, error) { return s.checkpointSummary(ctx) })
 	return &comparison{log: s.log, seg: s.segment, stored: stored, known: s.replay.summaryChanges, snapshot: s}
@@ -110,7 +110,6 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 // request. names are those of [checkpoint.Open]. found has the Size of the checkpoint's adds. Its Protocol and Metadata
 // are compared unless they are nil, and its other fields are ignored.
 func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head) (Verification, error) {
-	ctx = caching.Bypass(ctx)
 	if len(names) == 0 {
 		return Verification{}, errors.New("deltalog: a checkpoint needs at least one file")
 	}
@@ -123,13 +122,13 @@ func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head
 	}
 	seg := &segment{version: name.Version, checkpoint: checkpointSet{version: name.Version, names: names}}
 	stored := summary{size: found.Size, protocol: found.Protocol, metadata: found.Metadata}
-	c := &comparison{log: l, seg: seg, stored: func() (summary, error) { return stored, nil }}
+	c := &comparison{log: l.Uncached(), seg: seg, stored: func() (summary, error) { return stored, nil }}
 	return c.run(ctx)
 }
 
 // A comparison compares a checkpoint, and the commits after it, with checksum files.
 type comparison struct {
-	log    *Log
+	log    *Log // uncached
 	seg    *segment
 	stored func() (summary, error) // of the checkpoint; called only if there is something to compare with
 	known  []summaryChange         // of the commits after the checkpoint, as far as the caller has read them
@@ -150,7 +149,7 @@ func (t checksumTest) passed() bool { return t.got.agrees(t.want) }
 // can't be added up.
 func (t checksumTest) failed() bool { return t.got.contradicts(t.want) }
 
-// run compares. Its context must come from [caching.Bypass].
+// run compares.
 func (c *comparison) run(ctx context.Context) (v Verification, err error) {
 	defer func() {
 		if c.snapshot != nil && (v.Mismatch != nil || errors.Is(err, ErrMismatch)) { // it may stem from a cache
@@ -282,9 +281,9 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 
 // Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
 // [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
+// That snapshot has an uncached log.
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
-	ctx = caching.Bypass(ctx)
-	return s.WithFallback(ctx, func(s *Snapshot) error {
+	return s.uncached().WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)
 		if err != nil {
 			return err

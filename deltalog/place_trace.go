@@ -110,7 +110,8 @@ func addedBy(c *Commit) (facts []fact, _ error) {
 // trace compares a covered commit with the next usable checkpoint. If the commit looks late, it also makes sure that no
 // later commit has repeated the changes that the checkpoint shows, as a retry does.
 func (l *Log) trace(ctx context.Context, ls *listing, version int64, looksLate bool) (trace, error) {
-	ctx = caching.Listed(caching.Bypass(ctx)) // the caller's listing may be the one that is in doubt
+	l = l.Uncached()
+	ctx = caching.Listed(ctx) // the caller's listing may be the one that is in doubt
 	first := version
 	if ls.hasLateCheckpoint(version) { // the writer of a late commit may have written it
 		first++

@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -65,7 +64,7 @@ func (l *Log) compareCommit(ctx context.Context, known *Head) (ledger.Verdict, e
 	if known.Entry.Name == "" {
 		return ledger.Unknown, nil
 	}
-	ctx = caching.Bypass(ctx)
+	l = l.Uncached()
 	file := CommitFile{known.Version, known.Entry}
 	file.Entry.Name = CommitName(known.Version)
 	before := ledger.OfEntry(known.Entry).WithTxnID(known.TxnID).WithText(known.hash)

@@ -54,9 +54,19 @@ func (s *Snapshot) WithFallback(ctx context.Context, read func(*Snapshot) error)
 	}
 }
 
+// spare returns the fallback's snapshot, or nil if none is open. A snapshot shares its fallback with its uncached
+// copies, so the result uses the log of s, whichever of them has opened it.
+func (s *Snapshot) spare() *Snapshot {
+	spare := s.fallback.snapshot.Load()
+	if spare == nil {
+		return nil
+	}
+	return spare.through(s.log)
+}
+
 // current returns the snapshot from which a read should start.
 func (s *Snapshot) current() *Snapshot {
-	if spare := s.fallback.snapshot.Load(); spare != nil && !s.pinned {
+	if spare := s.spare(); spare != nil && !s.pinned {
 		return spare.current()
 	}
 	return s
@@ -96,7 +106,7 @@ func (s *Snapshot) openFallback(ctx context.Context, damaged string) (*Snapshot,
 		return nil, err
 	}
 	defer s.fallback.opening.Release(1)
-	if spare := s.fallback.snapshot.Load(); spare != nil {
+	if spare := s.spare(); spare != nil {
 		return spare, nil
 	}
 	spare, err := s.rebuild(ctx, s.Version, damaged)

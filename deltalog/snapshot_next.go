@@ -20,7 +20,7 @@ const relisted = 256
 // checkpoint, or if the checkpoint of s has been rewritten or deleted. Both snapshots are independent, and the caller
 // closes both.
 func (s *Snapshot) Next(ctx context.Context) (*Snapshot, error) {
-	if spare := s.fallback.snapshot.Load(); spare != nil {
+	if spare := s.spare(); spare != nil {
 		return spare.Next(ctx)
 	}
 	if s.lowMemory && s.checkpoint == nil { // without its index, the replay can't continue

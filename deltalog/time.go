@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -41,7 +40,7 @@ func (l *Log) infoAndEntry(ctx context.Context, c CommitFile) (*action.CommitInf
 // LargeInfo is like infoAndEntry for a large commit that no listing has shown. A damaged one has no commitInfo.
 func (l *Log) LargeInfo(ctx context.Context, version int64) (*action.CommitInfo, logstore.Entry, error) {
 	file := CommitFile{version, logstore.Entry{Name: CommitName(version), Size: smallCommit + 1}}
-	info, entry, err := l.infoAndEntry(caching.Bypass(ctx), file)
+	info, entry, err := l.Uncached().infoAndEntry(ctx, file)
 	if unreadable(err) {
 		return nil, entry, nil
 	}

@@ -91,7 +91,7 @@ func writeCheckpoint(ctx context.Context, log *deltalog.Log, o CheckpointOptions
 			return done, err
 		}
 	}
-	return attemptCheckpoint(caching.Bypass(ctx), log, o, mustChecksum)
+	return attemptCheckpoint(ctx, log.Uncached(), o, mustChecksum)
 }
 
 // cachedStore returns the store through which a log reads its checkpoints.
@@ -216,7 +216,7 @@ func writeVerified(
 		o.Progress = new(atomic.Int64)
 	}
 	before := o.Progress.Load()
-	cached := caching.Serves(ctx, cachedStore(log))
+	cached := caching.Serves(cachedStore(log))
 	write := func(s *deltalog.Snapshot, check func() error) (err error) {
 		o.Progress.Store(before)
 		if cached && o.VerifySidecars {

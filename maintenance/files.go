@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -108,7 +107,7 @@ func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
 		return nil, errors.New("maintenance: this store can't list the files in subdirectories")
 	}
-	u, err := findUnused(caching.Bypass(ctx), log, o) // a deletion relies on what the store has
+	u, err := findUnused(ctx, log.Uncached(), o) // a deletion relies on what the store has
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: finding unused files: %w", refusal.WithRemedy(err))
 	}
@@ -244,7 +243,6 @@ func (u *Unused) SpareForeign() {
 // If the store refuses some files, it deletes the others before it returns an error. It may add to u.Warning.
 // In a local table, it also removes the directories that it has emptied, and those of empty partitions.
 func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
-	ctx = caching.Bypass(ctx)
 	ctx, end := labels.Begin(ctx, labels.Cleanup, "", u.garbage.head.Metadata)
 	defer end()
 	var refused refusals

@@ -60,7 +60,7 @@ var errOutdated = errors.New("the table has changed since the files were found: 
 // serves many data files, and a restore adds old files again. A vacuum that nobody has asked for also needs proof that
 // the file is the table's own: see [garbage.isOwn].
 type garbage struct {
-	log    *deltalog.Log
+	log    *deltalog.Log // uncached
 	store  logstore.Store
 	head   *deltalog.Head // the newest version whose files are in needed
 	caller FilesOptions

@@ -17,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -61,7 +60,7 @@ type CleanedLog struct {
 // If the store refuses a file, CleanLog deletes the others as far as that is safe, and returns both their count and an
 // error.
 func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog, error) {
-	ctx = caching.Bypass(ctx) // a deletion relies on what the store has
+	log = log.Uncached() // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)

@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -59,7 +58,7 @@ type Tidied struct {
 //
 // Like VACUUM, it knows nothing of shallow clones of the table. After an error or a crash, the next round goes on.
 func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error) {
-	ctx = caching.Bypass(ctx) // a deletion relies on what the store has
+	log = log.Uncached() // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
 		return nil, errtext.Errorf("maintenance: %w", err)

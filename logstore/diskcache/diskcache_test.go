@@ -320,12 +320,13 @@ func TestOnlyTheCallersListingSparesARequest(t *testing.T) {
 	for _, tt := range []struct {
 		name, want string
 		ctx        context.Context
+		store      logstore.Store
 	}{
-		{name: "as listed", want: "old", ctx: listing},
-		{name: "without a listing", want: "new", ctx: ctx},
-		{name: "to verify", want: "new", ctx: caching.Bypass(listing)},
+		{name: "as listed", want: "old", ctx: listing, store: c},
+		{name: "without a listing", want: "new", ctx: ctx, store: c},
+		{name: "to verify", want: "new", ctx: listing, store: caching.Uncached(c)},
 	} {
-		if data, _, err := c.Get(tt.ctx, commit, 100); err != nil || string(data) != tt.want {
+		if data, _, err := tt.store.Get(tt.ctx, commit, 100); err != nil || string(data) != tt.want {
 			t.Errorf("%s: got %s, %v, want %s", tt.name, data, err, tt.want)
 		}
 	}

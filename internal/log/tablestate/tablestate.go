@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
+	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -52,12 +53,17 @@ func (s *State) ExpectCommit(polls bool) int64 {
 	return 0
 }
 
-// Cached returns the store for the contents of commits, checksum files and checkpoints, given the log's own.
+// Cached returns the store for the contents of commits, checksum files and checkpoints, given the log's own. If that
+// is uncached, so is the result.
 func (s *State) Cached(own logstore.Store) logstore.Store {
-	if disk := s.Disk.Load(); disk != nil {
-		return *disk
+	disk := s.Disk.Load()
+	switch {
+	case disk == nil:
+		return own
+	case caching.IsUncached(own):
+		return caching.Uncached(*disk) // unlike own, it can still drop the cache's files
 	}
-	return own
+	return *disk
 }
 
 // CountAdded counts a version that this process may have written. If it only removes files, it counts as one.

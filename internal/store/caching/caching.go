@@ -5,7 +5,9 @@
 //
 //	plain context   the cache asks the store for the entry, or for the file
 //	Listed          the reader wants the file as it was listed, which takes no request
-//	Bypass          the reader verifies or repairs the table, so all bytes come from the store
+//
+// Code that verifies, repairs or deletes gets an [Uncached] store, usually within a log. All its bytes then come from
+// the store, whichever context it passes.
 //
 // The cache can't tell a damaged response from a good one. A reader that can calls [Forget].
 package caching
@@ -55,8 +57,8 @@ func Limit(s logstore.Store) int64 {
 	return 0
 }
 
-// Serves reports whether reads of a store with this context may come from a cache.
-func Serves(ctx context.Context, s logstore.Store) bool { return Limit(s) > 0 && !Bypassed(ctx) }
+// Serves reports whether reads of a store may come from a cache.
+func Serves(s logstore.Store) bool { return Limit(s) > 0 && !IsUncached(s) }
 
 // Forget drops files from the caches of a store, because their bytes may be wrong. s may be nil.
 func Forget(s logstore.Store, files ...logstore.Entry) {
@@ -67,16 +69,7 @@ func Forget(s logstore.Store, files ...logstore.Entry) {
 	}
 }
 
-type (
-	bypassKey struct{ host.Private }
-	listedKey struct{ host.Private }
-)
-
-// Bypass returns a context whose reads neither use nor fill a cache. That includes reads of the files that it opens.
-func Bypass(ctx context.Context) context.Context { return context.WithValue(ctx, bypassKey{}, true) }
-
-// Bypassed reports whether a context comes from [Bypass].
-func Bypassed(ctx context.Context) bool { return ctx.Value(bypassKey{}) != nil }
+type listedKey struct{ host.Private }
 
 // Listed returns a context for reading files that the caller has listed. They must be sorted by name. A cache may
 // return what they held then, so don't pass the context to code that asks whether a file has changed. A commit that
