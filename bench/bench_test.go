@@ -85,7 +85,7 @@ func compile(b *testing.B, s *deltalog.Snapshot, sql string, o vectorized.Option
 // report adds throughput and peak memory to the results.
 func report(b *testing.B, adds int) {
 	b.ReportMetric(float64(adds)*float64(b.N)/b.Elapsed().Seconds(), "adds/s")
-	b.ReportMetric(float64(PeakRSS())/(1<<20), "peak-MiB")
+	b.ReportMetric(float64(peakRSS())/(1<<20), "peak-MiB")
 }
 
 // BenchmarkDecode decodes JSON commits to batches of the required statistics.

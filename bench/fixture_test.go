@@ -184,10 +184,10 @@ func TestPeakOf(t *testing.T) {
 		big[i] = 1
 	}
 	peak := peakOf(t, "go", "version")
-	if PeakRSS() == 0 || peak == 0 {
+	if peakRSS() == 0 || peak == 0 {
 		t.Skip("the system does not say")
 	}
-	if peak > 100<<20 || PeakRSS() < 256<<20 || big[0] != 1 {
-		t.Errorf("the command takes %d MiB, this process %d", peak>>20, PeakRSS()>>20)
+	if peak > 100<<20 || peakRSS() < 256<<20 || big[0] != 1 {
+		t.Errorf("the command takes %d MiB, this process %d", peak>>20, peakRSS()>>20)
 	}
 }

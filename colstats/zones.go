@@ -66,28 +66,6 @@ func (z *Zones) Batches() []*Batch { return z.batches }
 // Maps returns batches without paths whose files are the zones, in the order of the batches. The caller borrows them.
 func (z *Zones) Maps() []*Batch { return z.maps }
 
-// Select returns the same files with the columns of another layout: see [Batch.Select]. The caller releases the result.
-// It is nil if a column is missing.
-func (z *Zones) Select(layout *Layout) *Zones {
-	s := &Zones{}
-	for _, list := range []struct {
-		from []*Batch
-		to   *[]*Batch
-	}{{z.batches, &s.batches}, {z.maps, &s.maps}} {
-		var places []int
-		for i, b := range list.from { // all have the same layout
-			if i == 0 {
-				places = b.layout.places(layout)
-				if places == nil {
-					return nil
-				}
-			}
-			*list.to = append(*list.to, b.chosen(layout, places))
-		}
-	}
-	return s
-}
-
 // Bytes returns how much memory the batches and the zone map take.
 func (z *Zones) Bytes() (n int64) {
 	for _, list := range [][]*Batch{z.batches, z.maps} {

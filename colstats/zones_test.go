@@ -37,19 +37,14 @@ func TestZonesFollowTheirBatches(t *testing.T) {
 		{"no NULL", "no NULL", "no NULL"},
 		{"[0, 4095], no NULL", "[0, 4095], no NULL", "[4096, 4096], no NULL"},
 	} {
-		selected := z.Select(&Layout{Table: layout.Table, Demands: layout.Demands[column : column+1]})
-		defer selected.Release()
-		zones := selected.Maps()[0]
+		zones := z.Maps()[0]
 		var got []string
 		for zone := range zones.Len() {
-			got = append(got, describe(zones.Facts(0), zone))
+			got = append(got, describe(zones.Facts(column), zone))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("column %d: %q, want %q", column, got, want)
 		}
-	}
-	if z.Select(newLayout(t, "missing long")) != nil {
-		t.Error("a missing column was selected")
 	}
 }
 

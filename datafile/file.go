@@ -313,7 +313,7 @@ func (f *foreignFile) lacksNulls(node *leaf.Node) bool {
 
 // provesBounds reports whether the bounds in a footer hold for all rows. Those of floats don't, because NaN may lie
 // outside them. A row group without bounds may have any values, unless it has only NULL.
-func provesBounds(c *schema.Column, groups []int64, sum *rows.Summary) bool {
+func provesBounds(c *schema.Column, groups []int64, sum *datacolumn.FooterSummary) bool {
 	if c.Type.Kind == schema.Float || c.Type.Kind == schema.Double || sum.Lower == nil {
 		return false
 	}

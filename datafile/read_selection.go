@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -40,22 +39,6 @@ func (r *Reader) Close() {}
 
 // Columns returns what Read decodes of the file that [rows.Search.File] returns.
 func (r *Reader) Columns() []*datacolumn.Column { return r.r.Columns }
-
-// Extents returns the bytes that Read needs for some rows.
-func (r *Reader) Extents(selected *rows.Selection) (extents []rows.Extent, err error) {
-	err = leaf.Guard(func() error {
-		wanted := datacolumn.GroupRuns{Number: selected.Group, Runs: datacolumn.RowSet(selected.Rows).Runs()}
-		plans, err := r.r.File.Plan(host.NoCaller, r.r.Columns, []datacolumn.GroupRuns{wanted}, false)
-		if err == nil {
-			extents = plans[0].Ranges()
-		}
-		return err
-	})
-	if err != nil {
-		return nil, errtext.Errorf("datafile: %w", err)
-	}
-	return extents, nil
-}
 
 // Read is like [Table.Read] for the rows that a [rows.Search] has selected in the same file. If fetched is not nil,
 // Read reads the file through it, and reads nothing ahead.

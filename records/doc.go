@@ -9,7 +9,7 @@ package records
 //
 //	[]T ─────────── Batch, Batches ──────┐                     ┌── Structs ────► T
 //	JSON lines ──── ReadJSON, JSONBuilder ├──► record batches ──┼── WriteJSON ──► JSON lines
-//	texts ───────── TextBuilder ─────────┘                     └── Texts ──────► texts
+//	texts ───────── JSONBuilder ─────────┘                     └── Texts ──────► texts
 //
 // Invariants:
 //

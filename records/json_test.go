@@ -341,7 +341,7 @@ const allValues = `{"b":true,"i":-3,"l":12,"f":0.5,"d":1e+300,"m":-1.2500,"s":"Ã
 // Invariant 2. Invariant 3.
 func TestTextsReadBackEqual(t *testing.T) {
 	s := schemaOf(t, allTypes)
-	b, err := NewTextBuilder(s, JSONOptions{Allocator: arrowtest.Allocator(t)})
+	b, err := NewJSONBuilder(s, JSONOptions{Allocator: arrowtest.Allocator(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -356,8 +356,8 @@ func TestTextsReadBackEqual(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	bad, _ := errors.AsType[*LineError](b.Add(append(row[:len(row)-1:len(row)-1], "{"), nil))
-	if err := b.Add(row, nil); err != nil || bad == nil || bad.Column != "v" {
+	bad, _ := errors.AsType[*LineError](b.AddTexts(append(row[:len(row)-1:len(row)-1], "{"), nil))
+	if err := b.AddTexts(row, nil); err != nil || bad == nil || bad.Column != "v" {
 		t.Fatal(err, bad)
 	}
 	batch := b.NewBatch()

@@ -63,8 +63,8 @@ func WriteJSON(w io.Writer, batches iter.Seq2[arrow.RecordBatch, error]) error {
 	return nil
 }
 
-// Texts returns the values of an array as [TextBuilder] reads them: as in [WriteJSON], but without quotes and escapes
-// unless they are nested. NULL gives an empty string.
+// Texts returns the values of an array as [JSONBuilder.AddTexts] reads them: as in [WriteJSON], but without quotes and
+// escapes unless they are nested. NULL gives an empty string.
 func Texts(a arrow.Array) (texts []string, err error) {
 	batch := array.NewRecordBatch(arrow.NewSchema([]arrow.Field{{Name: "value", Type: a.DataType()}}, nil),
 		[]arrow.Array{a}, int64(a.Len()))

@@ -21,9 +21,8 @@ package rows
 //
 // The program that excludes files ([vectorized]) also excludes row groups, then pages, then rows. The values of rows
 // are exact, so most of the remaining candidates match. The column evaluator decides them, and leaves doubtful rows,
-// such as those with an error, to the scalar evaluator. [Matcher.Candidates] evaluates no row, and gives the values of
-// the ranges to callers that compare them in another way. A [Search] is for queries: it works on row groups in
-// parallel, and a row that it can't decide is an error.
+// such as those with an error, to the scalar evaluator. A [Search] is for queries: it works on row groups in parallel,
+// and a row that it can't decide is an error.
 //
 // Sources: Delta protocol, "Column Mapping", "Type Widening", "Deletion Vectors"; the Apache Parquet format.
 //

@@ -287,42 +287,8 @@ func TestRandomFiles(t *testing.T) {
 		if d := cmp.Diff(want, got); d != "" {
 			t.Fatalf("%v (-want +got):\n%s", reads, d)
 		}
-		checkCandidates(t, m, f, table, record, want)
 		mem.AssertSize(t, 0)
 	})
-}
-
-// checkCandidates checks that the candidates have all hits and no deleted rows, with the values of record.
-func checkCandidates(t *rapid.T, m *Matcher, f *File, table *schema.Table, record arrow.RecordBatch, hits []Hit) {
-	i, err := table.Lookup("i")
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := map[int64]bool{}
-	for c, err := range m.Candidates(t.Context(), f, []*schema.Column{i}) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		n := c.Values[0].Len()
-		if want := array.NewSlice(record.Column(0), c.First, c.First+int64(n)); !array.Equal(c.Values[0], want) {
-			t.Fatalf("rows from %d: %v, want %v", c.First, c.Values[0], want)
-		}
-		for row := range n {
-			if c.Live[row/64]>>(row%64)&1 != 0 {
-				found[c.First+int64(row)] = true
-			}
-		}
-	}
-	for _, h := range hits {
-		if !found[h.Row] {
-			t.Fatalf("row %d matches, and is no candidate", h.Row)
-		}
-	}
-	for row := range f.Deleted.All() {
-		if found[row] {
-			t.Fatalf("row %d is a candidate, and was deleted", row)
-		}
-	}
 }
 
 // recordRow is a row of a record whose columns have the names and types of the table's.

@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
-	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
@@ -30,12 +29,9 @@ func (s *Selection) Count() int64 { return datacolumn.RowSet(s.Rows).Count() }
 // all returns where the row group is in the file.
 func (s *Selection) all() datacolumn.Run { return datacolumn.Run{From: s.First, To: s.First + s.Len} }
 
-// An Extent is a range of bytes of a data file, with the fields Offset and Bytes.
-type Extent = ahead.Range
-
 // A Search finds exactly the rows of a file that match, row group by row group. It is safe for concurrent use.
 //
-//	Matcher.Search ──► Candidates, by statistics ──► Pages: the bytes to read ahead ──► Filter, by values
+//	Matcher.Search ──► Candidates, by statistics ──► Columns, to read ahead ──► Filter, by values
 type Search struct {
 	// Candidates has the row groups in which live rows may match, each with these rows.
 	Candidates []*Selection
@@ -85,20 +81,6 @@ func (x *Search) open() (err error) {
 		x.Candidates = append(x.Candidates, rows)
 	}
 	return nil
-}
-
-// Pages returns the bytes that Filter reads for some rows, and how many pages it reads and skips.
-func (x *Search) Pages(rows *Selection) (extents []Extent, read, skipped int64, err error) {
-	var plans []*datacolumn.Plan
-	err = leaf.Guard(func() (err error) {
-		wanted := datacolumn.GroupRuns{Number: rows.Group, Runs: datacolumn.RowSet(rows.Rows).Runs()}
-		plans, err = x.s.parquet.Plan(host.NoCaller, x.Columns(), []datacolumn.GroupRuns{wanted}, false)
-		return err
-	})
-	if err != nil {
-		return nil, 0, 0, errtext.Errorf("rows: %w", err)
-	}
-	return plans[0].Ranges(), plans[0].Needed, plans[0].Skipped, nil
 }
 
 // An UnsureError reports a row for which this engine can't evaluate the predicate.

@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // TestTypes reads values of a parquet type as values of the type of a table column.
@@ -373,35 +372,6 @@ func TestReadsOnlyWhatMayMatch(t *testing.T) {
 				t.Errorf("read %.0f %% of the file in %d reads", 100*share, data.reads.Load())
 			}
 		})
-	}
-}
-
-// TestCandidatesHaveExactValues: the value of a timestamp partition is not known exactly without the zone of its
-// writer.
-func TestCandidatesHaveExactValues(t *testing.T) {
-	table := tableOf(t,
-		`{"name":"x","type":"long"},{"name":"at","type":"timestamp"},{"name":"list","type":{"type":"array",`+
-			`"elementType":"long","containsNull":true}}`, []string{"at"}, nil)
-	noon := "2026-01-01 12:00:00"
-	for _, tt := range []struct {
-		column string
-		zone   *time.Location
-		says   string
-	}{{"at", nil, "time zone"}, {"at", time.UTC, ""}, {"list", time.UTC, "can't be compared"}} {
-		m := matcher(t, table, Options{Allocator: arrowtest.Allocator(t), Zone: tt.zone}, "x = 1")
-		f := &File{
-			Data:            parquetOf(t, []arrow.Field{field("x", arrow.PrimitiveTypes.Int64)}, `[{"x":1}]`),
-			PartitionValues: map[string]*string{"at": &noon},
-		}
-		column, err := table.Lookup(tt.column)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, err = range m.Candidates(t.Context(), f, []*schema.Column{column}) {
-		}
-		if (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
-			t.Errorf("%s in zone %v: %v", tt.column, tt.zone, err)
-		}
 	}
 }
 

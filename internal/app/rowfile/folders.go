@@ -235,11 +235,11 @@ func (v FolderValue) repeat(column arrow.Field, n int, o *Options) (arrow.Array,
 	if column.Type.ID() == arrow.BINARY {
 		text = base64.StdEncoding.EncodeToString([]byte(text))
 	}
-	b, err := records.NewTextBuilder(arrow.NewSchema([]arrow.Field{column}, nil), o.records())
+	b, err := records.NewJSONBuilder(arrow.NewSchema([]arrow.Field{column}, nil), o.records())
 	if err != nil {
 		return nil, err
 	}
-	if bad, ok := errors.AsType[*records.LineError](b.Add([]string{text}, []bool{text == ""})); ok {
+	if bad, ok := errors.AsType[*records.LineError](b.AddTexts([]string{text}, []bool{text == ""})); ok {
 		return nil, fmt.Errorf("its directory for column %s: %s", bad.Column, withFlags.Replace(bad.Reason))
 	}
 	one := b.NewBatch()

@@ -10,3 +10,22 @@ type Summary struct {
 	// Lower and Upper are bounds for such a type, as JSON. Each may be nil.
 	Lower, Upper []byte
 }
+
+// A FooterSummary is what the footer of a data file says about a column.
+type FooterSummary struct {
+	Nulls []int64 // the number of rows that are NULL, for each row group; -1 if unknown
+	// Lower and Upper have a bound for each row group, which is null if the footer has none or if it can't be relied
+	// on. Both are nil for columns without a single value per row, and for types without bounds. The bounds of floats
+	// ignore NaN.
+	Lower, Upper arrow.Array
+}
+
+// Release releases the bounds.
+func (s *FooterSummary) Release() {
+	if s.Lower != nil {
+		s.Lower.Release()
+	}
+	if s.Upper != nil {
+		s.Upper.Release()
+	}
+}

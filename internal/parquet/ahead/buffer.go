@@ -25,12 +25,6 @@ func (r Range) end() int64 { return r.Offset + r.Bytes }
 
 func (r Range) overlaps(other Range) bool { return r.Offset < other.end() && other.Offset < r.end() }
 
-// Within reports whether one of some ranges contains r. It is public as a method of rows.Extent.
-func (r Range) Within(ranges []Range) bool {
-	contains := func(outer Range) bool { return outer.Offset <= r.Offset && r.end() <= outer.end() }
-	return slices.ContainsFunc(ranges, contains)
-}
-
 // A holder is a reader that has parts of the file in memory: see [Partial].
 type holder interface {
 	View(offset int64, n int) ([]byte, error)

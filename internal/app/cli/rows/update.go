@@ -174,7 +174,7 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 			return nil, err
 		}
 	}
-	builder, err := records.NewTextBuilder(arrow.NewSchema(fields, nil), o)
+	builder, err := records.NewJSONBuilder(arrow.NewSchema(fields, nil), o)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +182,7 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 	for i := range u.null {
 		nulls[i] = true
 	}
-	err = builder.Add(texts, nulls)
+	err = builder.AddTexts(texts, nulls)
 	if bad, ok := errors.AsType[*records.LineError](err); ok {
 		for i, f := range fields {
 			if schema.QuoteName(f.Name) == bad.Column {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// PeakRSS returns the peak resident set size of this process in bytes, or 0 if the system doesn't report it.
-func PeakRSS() int64 {
+// peakRSS returns the peak resident set size of this process in bytes, or 0 if the system doesn't report it.
+func peakRSS() int64 {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		return 0

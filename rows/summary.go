@@ -1,10 +1,6 @@
 package rows
 
 import (
-	"context"
-	"errors"
-	"iter"
-
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
@@ -14,20 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
-
-// Values iterates over all rows of a data file, deleted ones included, in blocks of consecutive rows. A block has an
-// array for each of the given columns, of the type that colstats.ArrowType gives. Other columns have booleans, which
-// only say whether the value is NULL. A block is valid until the next iteration. Iteration stops at the first error.
-func Values(
-	ctx context.Context, f *File, table *schema.Table, columns []*schema.Column, o Options,
-) iter.Seq2[[]arrow.Array, error] {
-	return func(yield func([]arrow.Array, error) bool) {
-		err := values(ctx, f, table, columns, o, func(block []arrow.Array) bool { return yield(block, nil) })
-		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, errtext.Errorf("rows: %w", err))
-		}
-	}
-}
 
 // openColumns opens a file to read columns without a predicate.
 func openColumns(f *File, table *schema.Table, columns []*schema.Column, o Options) (*scan, error) {
@@ -41,47 +23,11 @@ func openColumns(f *File, table *schema.Table, columns []*schema.Column, o Optio
 	return s, nil
 }
 
-func values(
-	ctx context.Context, f *File, table *schema.Table, columns []*schema.Column, o Options,
-	emit func([]arrow.Array) bool,
-) error {
-	s, err := openColumns(f, table, columns, o)
-	if err != nil {
-		return err
-	}
-	defer s.putBuffers()
-	return s.decoder(datacolumn.Mask{}).Decode(ctx, s.parquet.AllGroups(), func(b *datacolumn.Batch) error {
-		if !emit(b.Arrays) {
-			return errStopped
-		}
-		return nil
-	})
-}
-
-// A Summary is what the footer of a data file says about a column.
-type Summary struct {
-	Nulls []int64 // the number of rows that are NULL, for each row group; -1 if unknown
-	// Lower and Upper have a bound for each row group, which is null if the footer has none or if it can't be relied
-	// on. Both are nil for columns without a single value per row, and for types without bounds. The bounds of floats
-	// ignore NaN.
-	Lower, Upper arrow.Array
-}
-
-// Release releases the bounds.
-func (s *Summary) Release() {
-	if s.Lower != nil {
-		s.Lower.Release()
-	}
-	if s.Upper != nil {
-		s.Upper.Release()
-	}
-}
-
 // Summarise returns what the footer of a data file says about the given columns, and the number of rows in each row
 // group. The caller releases the summaries.
 func Summarise(
 	f *File, table *schema.Table, columns []*schema.Column, o Options,
-) (groups []int64, summaries []Summary, err error) {
+) (groups []int64, summaries []datacolumn.FooterSummary, err error) {
 	s, err := openColumns(f, table, columns, o)
 	if err != nil {
 		return nil, nil, errtext.Errorf("rows: %w", err)
@@ -90,7 +36,7 @@ func Summarise(
 	for g := range s.parquet.RowGroups() {
 		groups = append(groups, s.parquet.GroupRows(g))
 	}
-	summaries = make([]Summary, len(columns))
+	summaries = make([]datacolumn.FooterSummary, len(columns))
 	for i := range s.columns {
 		c := &s.columns[i]
 		if err := leaf.Guard(func() error { return s.summarise(c, &summaries[i]) }); err != nil {
@@ -104,7 +50,7 @@ func Summarise(
 }
 
 // summarise sets sum to what the footer says about a column.
-func (s *scan) summarise(c *columnSource, sum *Summary) error {
+func (s *scan) summarise(c *columnSource, sum *datacolumn.FooterSummary) error {
 	var mins, maxs [][]byte
 	for g := range s.parquet.RowGroups() {
 		if c.node == nil { // the file lacks the column
