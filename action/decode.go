@@ -55,7 +55,7 @@ const MaxPathBytes = 16 << 10
 // decoders holds decoders for reuse. Otherwise each remove of a commit would allocate one.
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
-// ParseLikeScanner returns the result of [Parse] if the scanner colstats.Line would accept the text, too. It returns
+// ParseLikeScanner returns the result of [Parse] if the scanner logline.Line would accept the text, too. It returns
 // nil after an error, and if in doubt. The scanner refuses only two things that Parse accepts: a long path, and a null
 // for a member that identifies a file, beside a duplicate that has a value.
 func ParseLikeScanner(text []byte) Action {

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -204,7 +205,7 @@ func TestBatchesSayWhatTheActionsSay(t *testing.T) {
 					func(path, dv []byte) bool { return strings.Contains(string(path), "1") },
 				} {
 					b := colstats.NewBuilder(layout, colstats.Options{Allocator: mem})
-					var line colstats.Line
+					var line logline.Line
 					for _, text := range collect(t, c.Adds(t.Context(), seen)) {
 						if err := b.AppendLine(text, &line); err != nil {
 							t.Fatalf("%s: %v", text, err)

@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
@@ -191,7 +192,7 @@ func TestReadAddsMixesTextsStructsAndCommits(t *testing.T) {
 		`{"add":{"path":"neither"}}`,
 	}
 	builder := colstats.NewBuilder(&colstats.Layout{}, colstats.Options{Lines: true})
-	if err := builder.AppendLine([]byte(want[1]), new(colstats.Line)); err != nil {
+	if err := builder.AppendLine([]byte(want[1]), new(logline.Line)); err != nil {
 		t.Fatal(err)
 	}
 	batch := builder.Flush()

@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -26,14 +26,14 @@ type textFile struct {
 type textAction struct {
 	text []byte
 	line int // counted from 1
-	kind colstats.LineKind
+	kind logline.Kind
 }
 
 // kindNames has the action name for each kind of line.
-var kindNames = map[colstats.LineKind]string{
-	colstats.AddLine: "add", colstats.RemoveLine: "remove", colstats.MetadataLine: "metaData",
-	colstats.ProtocolLine: "protocol", colstats.TxnLine: "txn", colstats.DomainMetadataLine: "domainMetadata",
-	colstats.CheckpointMetadataLine: "checkpointMetadata", colstats.SidecarLine: "sidecar",
+var kindNames = map[logline.Kind]string{
+	logline.Add: "add", logline.Remove: "remove", logline.Metadata: "metaData",
+	logline.Protocol: "protocol", logline.Txn: "txn", logline.DomainMetadata: "domainMetadata",
+	logline.CheckpointMetadata: "checkpointMetadata", logline.Sidecar: "sidecar",
 }
 
 func openText(ctx context.Context, store logstore.Store, name string, limit int64) (*textFile, error) {
@@ -48,7 +48,7 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 		return nil, t.fail(0, err)
 	}
 	t.entry = e
-	var line colstats.Line
+	var line logline.Line
 	for text, err := range action.Texts(bytes.NewReader(data), len(data)) {
 		if err != nil {
 			return nil, t.fail(text.Line, corrupt("%v", err))
@@ -56,7 +56,7 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 		if err := line.Scan(text.Data); err != nil {
 			return nil, t.fail(text.Line, corrupt("%v", err))
 		}
-		if line.Kind == colstats.AddLine || line.Kind == colstats.RemoveLine {
+		if line.Kind == logline.Add || line.Kind == logline.Remove {
 			if err := action.CheckInside(line.Path); err != nil {
 				return nil, t.fail(text.Line, err)
 			}
@@ -82,7 +82,7 @@ func (t *textFile) fail(line int, err error) error {
 
 // lines yields the actions of the given kinds. It reports whether to continue.
 func (t *textFile) lines(ctx context.Context, kinds []string, seen Seen, yield func([]byte, error) bool) bool {
-	var line colstats.Line
+	var line logline.Line
 	for i, a := range t.actions {
 		if i%(1<<12) == 0 && ctx.Err() != nil {
 			yield(nil, fmt.Errorf("checkpoint: %w", ctx.Err()))
@@ -91,7 +91,7 @@ func (t *textFile) lines(ctx context.Context, kinds []string, seen Seen, yield f
 		if !slices.Contains(kinds, kindNames[a.kind]) {
 			continue
 		}
-		if seen != nil && (a.kind == colstats.AddLine || a.kind == colstats.RemoveLine) {
+		if seen != nil && (a.kind == logline.Add || a.kind == logline.Remove) {
 			if err := line.Scan(a.text); err != nil {
 				yield(nil, t.fail(a.line, corrupt("%v", err)))
 				return false

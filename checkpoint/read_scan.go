@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
@@ -268,10 +269,10 @@ func (t *textFile) batches(s *Scan, lines []textAction) (_ []*colstats.Batch, er
 	defer recovered(t.name, &err)
 	b := colstats.NewBuilder(s.Layout, s.Stats)
 	defer b.Close()
-	var line colstats.Line
+	var line logline.Line
 	var live []textAction
 	for _, a := range lines {
-		if a.kind != colstats.AddLine {
+		if a.kind != logline.Add {
 			continue
 		}
 		if err := b.AppendLine(a.text, &line); err != nil {

@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -213,7 +214,7 @@ func byLines(
 	builder := colstats.NewBuilder(p.Layout(), colstats.Options{})
 	defer builder.Close()
 	for _, line := range lines {
-		if err := builder.AppendLine(line, new(colstats.Line)); err != nil {
+		if err := builder.AppendLine(line, new(logline.Line)); err != nil {
 			t.Fatal(err)
 		}
 	}

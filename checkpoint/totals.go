@@ -5,7 +5,7 @@ import (
 	"iter"
 	"sync"
 
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -36,7 +36,7 @@ func (c *Checkpoint) knownTotals() (t storedadds.Totals, known bool) {
 		return t, true
 	}
 	for _, a := range c.text.actions {
-		if a.kind == colstats.AddLine {
+		if a.kind == logline.Add {
 			t.Files++
 			t.Bytes += max(storedadds.SizeIn(a.text), 0)
 		}

@@ -3,12 +3,12 @@ package checkpoint
 import (
 	"slices"
 
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 )
 
 // MayHaveVectors reports whether an add of the checkpoint may have a deletion vector. It looks only at the footers.
 func (c *Checkpoint) MayHaveVectors() bool {
-	isAdd := func(a textAction) bool { return a.kind == colstats.AddLine }
+	isAdd := func(a textAction) bool { return a.kind == logline.Add }
 	if c.text != nil && slices.ContainsFunc(c.text.actions, isAdd) {
 		return true
 	}

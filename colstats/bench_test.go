@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -93,7 +94,7 @@ func BenchmarkActionLine(b *testing.B) {
 	w := newSample(b, 8192)
 	b.Logf("%d bytes a line, for instance %s", w.bytes/int64(len(w.lines)), w.lines[0])
 	b.Run("columns=0", func(b *testing.B) {
-		var l colstats.Line
+		var l logline.Line
 		cputime.Report(b)
 		for b.Loop() {
 			for _, line := range w.lines {
@@ -107,7 +108,7 @@ func BenchmarkActionLine(b *testing.B) {
 	for _, set := range columnSets {
 		b.Run("columns="+set.name, func(b *testing.B) {
 			builder := colstats.NewBuilder(w.layout(b, set.columns...), colstats.Options{})
-			var l colstats.Line
+			var l logline.Line
 			cputime.Report(b)
 			for b.Loop() {
 				for _, line := range w.lines {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 )
 
 // ErrFull is returned by a Builder that holds MaxBatchLen files. Flush it first.
@@ -167,15 +168,15 @@ func withRoom(text []byte, scratch *[]byte) []byte {
 func (b *Builder) SetTrust(own Trust) { b.foreign = b.o.OwnTrust&^own != 0 }
 
 // AppendLine parses one line of a commit into l. If the line is an add, AppendLine appends it: path, partition values
-// and demanded statistics in a single pass. Other kinds of lines append nothing. The error is a *SyntaxError or
+// and demanded statistics in a single pass. Other kinds of lines append nothing. The error is a *logline.SyntaxError or
 // ErrFull, and then nothing is appended.
 //
 // If a replay learns from l that a later commit removed the file, it calls DropLast.
-func (b *Builder) AppendLine(text []byte, l *Line) error {
+func (b *Builder) AppendLine(text []byte, l *logline.Line) error {
 	if err := b.begin(); err != nil {
 		return err
 	}
-	if err := l.scan(withRoom(text, &l.text), b.reader); err != nil || l.Kind != AddLine {
+	if err := l.ScanWith(withRoom(text, &l.Scratch), b.reader); err != nil || l.Kind != logline.Add {
 		return err
 	}
 	b.commit(l.Path, !b.foreign && l.DataChange && len(l.DeletionVector) == 0)

@@ -11,14 +11,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
 func TestAppendLine(t *testing.T) {
 	layout := newLayout(t, "x long, s string, p timestamp", "p")
 	b := NewBuilder(layout, Options{Allocator: arrowtest.Allocator(t), Zone: time.UTC})
-	var l Line
-	var kinds []LineKind
+	var l logline.Line
+	var kinds []logline.Kind
 	for _, line := range []string{
 		`{"commitInfo":{"operation":"WRITE"}}`,
 		`{"add":{"path":"a","partitionValues":{"p":"2020-01-01 00:00:00"},"dataChange":true,` +
@@ -33,7 +34,7 @@ func TestAppendLine(t *testing.T) {
 		}
 		kinds = append(kinds, l.Kind)
 	}
-	if want := []LineKind{CommitInfoLine, AddLine, RemoveLine, AddLine}; !cmp.Equal(kinds, want) {
+	if want := []logline.Kind{logline.CommitInfo, logline.Add, logline.Remove, logline.Add}; !cmp.Equal(kinds, want) {
 		t.Errorf("kinds %v, want %v", kinds, want)
 	}
 	batch := b.Flush()
@@ -110,7 +111,7 @@ func TestLines(t *testing.T) {
 	line := `{"add":{"path":"a","partitionValues":{},"size":1,"modificationTime":1,"dataChange":true}}`
 	for _, kept := range []bool{true, false} {
 		b := NewBuilder(newLayout(t, "x long"), Options{Allocator: mem, Lines: kept})
-		var l Line
+		var l logline.Line
 		text := []byte(line)
 		for range 2 {
 			if err := b.AppendLine(text, &l); err != nil {
@@ -167,7 +168,7 @@ func TestAnUnusedBuilderIsFreed(t *testing.T) {
 func TestALineOutlivesItsBuilder(t *testing.T) {
 	b := NewBuilder(newLayout(t, "x long"), Options{})
 	defer b.Close()
-	lines := make([]Line, 2)
+	lines := make([]logline.Line, 2)
 	for i := range lines {
 		text := fmt.Appendf(nil, `{"add":{"path":"%d","stats":"{\"numRecords\":1}"}}`, i)
 		if err := b.AppendLine(slices.Clip(text), &lines[i]); err != nil {

@@ -58,5 +58,5 @@ package colstats
 //  3. The same statistics give the same facts as JSON text, as an action line, and as struct leaves (if the struct can
 //     hold what the text says), with or without a dictionary, whatever else the batch has.
 //  4. Integers and decimals are never converted to floats.
-//  5. A line that isn't JSON is a [*SyntaxError]. Statistics that aren't JSON count as missing.
+//  5. A line that isn't JSON is a [*logline.SyntaxError]. Statistics that aren't JSON count as missing.
 //  6. A [Batch] holds at most [MaxBatchLen] files and is immutable. Its arrays come from Options.Allocator.

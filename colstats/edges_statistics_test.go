@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -149,7 +150,7 @@ func TestTextProvesOnlyWhatIsTrue(t *testing.T) {
 			text := c.text(f)
 			texts = append(texts, text)
 			line := `{"add":{"path":"p","dataChange":true,"stats":` + quoted(text) + `}}`
-			if err := b.AppendLine([]byte(line), new(Line)); err != nil {
+			if err := b.AppendLine([]byte(line), new(logline.Line)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -84,13 +84,13 @@ func factsOfPlacedText(t *testing.T, layout *Layout, model, text string, place f
 	r.begin(plainModelRow)
 	r.statisticsText(slices.Grow([]byte(model), overread))
 	r.begin(quotedModelRow)
-	r.statisticsString(slices.Grow([]byte(quote(model)), overread), 0)
+	r.StatisticsString(slices.Grow([]byte(quote(model)), overread), 0)
 	if shaped && len(r.plainShapes.separators) == 0 {
 		t.Fatalf("the reader hasn't learned the shape of %s", model)
 	}
 
 	r.begin(quotedRow)
-	end := r.statisticsString(place(quote(text)), 0)
+	end := r.StatisticsString(place(quote(text)), 0)
 	facts = append(facts, strconv.Itoa(end))
 
 	placed := place(text)

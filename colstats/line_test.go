@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
@@ -18,7 +19,7 @@ func TestLineScan(t *testing.T) {
 	tests := []struct {
 		name   string
 		line   string
-		kind   LineKind
+		kind   logline.Kind
 		path   string
 		vector string
 	}{
@@ -26,43 +27,43 @@ func TestLineScan(t *testing.T) {
 		{name: "white space", line: " \t\r"},
 		{name: "an empty object", line: "{}"},
 		{name: "an unknown action", line: `{"zzz":{"path":"x"}}`},
-		{name: "metaData", line: `{"metaData":{"id":"i","schemaString":"{\"path\":\"x\"}"}}`, kind: MetadataLine},
-		{name: "protocol", line: `{"protocol":{}}`, kind: ProtocolLine},
-		{name: "txn", line: `{"txn":{}}`, kind: TxnLine},
-		{name: "domainMetadata", line: `{"domainMetadata":{}}`, kind: DomainMetadataLine},
-		{name: "commitInfo", line: `{"commitInfo":{"a":[1,2.5e3,null,true,false,{"b":[]}]}}`, kind: CommitInfoLine},
-		{name: "checkpointMetadata", line: `{"checkpointMetadata":{}}`, kind: CheckpointMetadataLine},
-		{name: "sidecar", line: `{"sidecar":{}}`, kind: SidecarLine},
-		{name: "add", line: `{"add":{"path":"a%20b","dataChange":true}}`, kind: AddLine, path: "a%20b"},
-		{name: "remove", line: `{"remove":{"path":"a"}}`, kind: RemoveLine, path: "a"},
-		{name: "cdc", line: `{"cdc":{"path":"a"}}`, kind: CDCLine, path: "a"},
+		{name: "metaData", line: `{"metaData":{"id":"i","schemaString":"{\"path\":\"x\"}"}}`, kind: logline.Metadata},
+		{name: "protocol", line: `{"protocol":{}}`, kind: logline.Protocol},
+		{name: "txn", line: `{"txn":{}}`, kind: logline.Txn},
+		{name: "domainMetadata", line: `{"domainMetadata":{}}`, kind: logline.DomainMetadata},
+		{name: "commitInfo", line: `{"commitInfo":{"a":[1,2.5e3,null,true,false,{"b":[]}]}}`, kind: logline.CommitInfo},
+		{name: "checkpointMetadata", line: `{"checkpointMetadata":{}}`, kind: logline.CheckpointMetadata},
+		{name: "sidecar", line: `{"sidecar":{}}`, kind: logline.Sidecar},
+		{name: "add", line: `{"add":{"path":"a%20b","dataChange":true}}`, kind: logline.Add, path: "a%20b"},
+		{name: "remove", line: `{"remove":{"path":"a"}}`, kind: logline.Remove, path: "a"},
+		{name: "cdc", line: `{"cdc":{"path":"a"}}`, kind: logline.CDC, path: "a"},
 		{name: "absent actions are null", line: `{"txn":null,"add":{"path":"a"},"remove":null}`,
-			kind: AddLine, path: "a"},
+			kind: logline.Add, path: "a"},
 		{name: "unknown keys beside the action", line: `{"a\\dd":1,"\u0061dd":{"path":"a"},"z":[{"add":{"path":"b"}}]}`,
-			kind: AddLine, path: "a"},
-		{name: "an escaped path", line: `{"add":{"p\u0061th":"\u0061\/\ud83c\udf3c\n"}}`, kind: AddLine,
+			kind: logline.Add, path: "a"},
+		{name: "an escaped path", line: `{"add":{"p\u0061th":"\u0061\/\ud83c\udf3c\n"}}`, kind: logline.Add,
 			path: "a/\U0001F33C\n"},
-		{name: "path is the last one", line: `{"add":{"path":"a","path":"b"}}`, kind: AddLine, path: "b"},
-		{name: "no vector", line: dv("null"), kind: AddLine, path: "p"},
+		{name: "path is the last one", line: `{"add":{"path":"a","path":"b"}}`, kind: logline.Add, path: "b"},
+		{name: "no vector", line: dv("null"), kind: logline.Add, path: "p"},
 		{name: "a vector with an offset",
 			line: dv(`{"offset":4,"storageType":"u","pathOrInlineDv":"ab^-aqEH.-t@S}K{vb[*k^"}`),
-			kind: AddLine, path: "p", vector: "uab^-aqEH.-t@S}K{vb[*k^@4"},
+			kind: logline.Add, path: "p", vector: "uab^-aqEH.-t@S}K{vb[*k^@4"},
 		{name: "a vector without an offset",
 			line: dv(`{"storageType":"i","pathOrInlineDv":"wi5b=000010000siXQKl0rr91000f55c8Xg0@@D72lkbi5=-{L",` +
 				`"offset":null,"sizeInBytes":40,"cardinality":6}`),
-			kind: AddLine, path: "p", vector: "iwi5b=000010000siXQKl0rr91000f55c8Xg0@@D72lkbi5=-{L"},
+			kind: logline.Add, path: "p", vector: "iwi5b=000010000siXQKl0rr91000f55c8Xg0@@D72lkbi5=-{L"},
 		{name: "a vector with escapes", line: dv(`{"storageType":"p","pathOrInlineDv":"s3:\/\/b\u0061","offset":0}`),
-			kind: AddLine,
+			kind: logline.Add,
 			path: "p", vector: "ps3://ba@0"},
 		{name: "keys of other objects are not the action's",
 			line: `{"add":{"tags":{"path":"x","stats":"{"},"path":"a","partitionValues":{"path":"y"}}}`,
-			kind: AddLine, path: "a"},
+			kind: logline.Add, path: "a"},
 		{name: "statistics of odd types", line: `{"add":{"path":"a","stats":{"numRecords":1}}}`,
-			kind: AddLine, path: "a"},
+			kind: logline.Add, path: "a"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var l Line
+			var l logline.Line
 			if err := l.Scan([]byte(tt.line)); err != nil {
 				t.Fatal(err)
 			}
@@ -120,10 +121,10 @@ func TestLineErrors(t *testing.T) {
 	layout := newLayout(t, "x long")
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var l Line
+			var l logline.Line
 			b := NewBuilder(layout, Options{Allocator: arrowtest.Allocator(t)})
 			for _, err := range []error{l.Scan([]byte(tt.line)), b.AppendLine([]byte(tt.line), &l)} {
-				var syntax *SyntaxError
+				var syntax *logline.SyntaxError
 				if !errors.As(err, &syntax) {
 					t.Fatalf("error %v", err)
 				}
@@ -144,7 +145,7 @@ func TestBrokenLinesBetweenGoodOnes(t *testing.T) {
 		`\"s\":\"%d\"},\"maxValues\":{\"x\":%d,\"s\":\"%d\"},\"nullCount\":{\"x\":0,\"s\":0}}"}}`
 	layout := newLayout(t, "x long, s string")
 	b := NewBuilder(layout, Options{Allocator: arrowtest.Allocator(t)})
-	var l Line
+	var l logline.Line
 	for i := range 200 {
 		line := []byte(fmt.Sprintf(good, i, i+1, i, i%10, i, i%10))
 		if err := b.AppendLine(line[:i%len(line)], &l); err == nil && i%len(line) > 0 {
@@ -181,7 +182,7 @@ func TestBrokenLinesBetweenGoodOnes(t *testing.T) {
 func TestFullBuilder(t *testing.T) {
 	b := NewBuilder(newLayout(t, "x long"), Options{Allocator: arrowtest.Allocator(t)})
 	line := []byte(`{"add":{"path":"p"}}`)
-	var l Line
+	var l logline.Line
 	for range MaxBatchLen {
 		if err := b.AppendLine(line, &l); err != nil {
 			t.Fatal(err)
@@ -217,7 +218,7 @@ func TestBugCorpusLines(t *testing.T) {
 			t.Fatal(err)
 		}
 		line = []byte(strings.TrimRight(string(line), "\n"))
-		var l Line
+		var l logline.Line
 		if err := l.Scan(line); (err == nil) != (len(line) == 0) {
 			t.Errorf("%s: %q gives error %v", filepath.Base(name), line, err)
 		}
@@ -227,7 +228,7 @@ func TestBugCorpusLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := NewBuilder(newLayout(t, "x long"), Options{Allocator: arrowtest.Allocator(t)})
-	var l Line
+	var l logline.Line
 	for i, line := range strings.Split(strings.TrimRight(string(sequence), "\n"), "\n") {
 		if err := b.AppendLine([]byte(line), &l); (err != nil) != (i%3 == 0) {
 			t.Errorf("line %d: error %v", i+1, err)

@@ -20,6 +20,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -369,7 +370,7 @@ func TestConcurrentBuilders(t *testing.T) {
 	for g := range results {
 		wg.Go(func() {
 			b := NewBuilder(layout, Options{})
-			var l Line
+			var l logline.Line
 			for _, line := range lines {
 				if err := b.AppendLine(line, &l); err != nil {
 					t.Error(err)
@@ -410,7 +411,7 @@ func TestLinesAllocateNothing(t *testing.T) {
 				quoted(stats)+`,"deletionVector":{"storageType":"u","pathOrInlineDv":"abc","offset":1}}}`),
 			[]byte(`{"remove":{"path":"\u0070"}}`))
 	}
-	var l Line
+	var l logline.Line
 	read := func() {
 		for _, line := range lines {
 			if err := b.AppendLine(line, &l); err != nil {

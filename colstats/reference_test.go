@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
@@ -281,7 +282,7 @@ func checkStatistics(t *testing.T, layout *Layout, primer, text string) {
 	o := Options{MaxStatsBytes: 4096} // the default allocator, for speed
 	want := referenceFacts(layout, o, func(r *reader) { referenceStatistics(r, text) })
 	b := NewBuilder(layout, o)
-	var l Line
+	var l logline.Line
 	rows := []string{}
 	appendText := func(name, s string) {
 		rows = append(rows, name)
@@ -351,7 +352,7 @@ func checkLine(t *testing.T, layout *Layout, line []byte) {
 	t.Helper()
 	o := Options{MaxStatsBytes: 4096} // the default allocator, for speed
 	b := NewBuilder(layout, o)
-	var l, fromBuilder Line
+	var l, fromBuilder logline.Line
 	err := l.Scan(line)
 	builderErr := b.AppendLine(line, &fromBuilder)
 	batch := b.Flush()
@@ -366,7 +367,7 @@ func checkLine(t *testing.T, layout *Layout, line []byte) {
 		t.Fatalf("%q: error %v, reference accepts %t", line, err, wantOK)
 	}
 	if err != nil {
-		if offset := err.(*SyntaxError).Offset; offset < 0 || offset > len(line) {
+		if offset := err.(*logline.SyntaxError).Offset; offset < 0 || offset > len(line) {
 			t.Fatalf("%q: offset %d", line, offset)
 		}
 		if batch.Len() != 0 {
@@ -378,7 +379,7 @@ func checkLine(t *testing.T, layout *Layout, line []byte) {
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(referenceAction{}, member{})); diff != "" {
 		t.Fatalf("%q (-reference +got):\n%s", line, diff)
 	}
-	if l.Kind != AddLine {
+	if l.Kind != logline.Add {
 		return
 	}
 	wantFacts := referenceFacts(layout, o, func(r *reader) {
@@ -397,7 +398,7 @@ func checkLine(t *testing.T, layout *Layout, line []byte) {
 }
 
 type referenceAction struct {
-	kind       LineKind
+	kind       logline.Kind
 	path       string
 	vector     string
 	dataChange bool
@@ -415,16 +416,15 @@ func referenceLine(line []byte) (a referenceAction, ok bool) {
 		return a, false
 	}
 	for _, m := range object {
-		id, _ := actionKeys.ID([]byte(m.key))
-		kind := LineKind(id)
-		if kind == OtherLine || m.value == nil {
+		kind := kindsOfActions[m.key]
+		if kind == logline.Other || m.value == nil {
 			continue
 		}
 		action, isObject := m.value.([]member)
-		if !isObject || a.kind != OtherLine {
+		if !isObject || a.kind != logline.Other {
 			return a, false
 		}
-		if a.kind = kind; kind > CDCLine {
+		if a.kind = kind; kind > logline.CDC {
 			continue
 		}
 		hasPath := false
@@ -449,7 +449,7 @@ func referenceLine(line []byte) (a referenceAction, ok bool) {
 		if !hasPath {
 			return a, false
 		}
-		if kind == AddLine {
+		if kind == logline.Add {
 			a.add = action
 		}
 	}
@@ -494,3 +494,16 @@ func referenceVector(v any) (id string, ok bool) {
 
 // maxPathBytes has a name that no variable hides.
 const maxPathBytes = action.MaxPathBytes
+
+var kindsOfActions = map[string]logline.Kind{
+	"add":                logline.Add,
+	"remove":             logline.Remove,
+	"cdc":                logline.CDC,
+	"metaData":           logline.Metadata,
+	"protocol":           logline.Protocol,
+	"txn":                logline.Txn,
+	"domainMetadata":     logline.DomainMetadata,
+	"commitInfo":         logline.CommitInfo,
+	"checkpointMetadata": logline.CheckpointMetadata,
+	"sidecar":            logline.Sidecar,
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
 
@@ -600,7 +601,7 @@ func TestColumnNames(t *testing.T) {
 	layout := layoutOf(t, `{"type":"struct","fields":[`+strings.Join(fields, ",")+`]}`)
 	line := `{"add":{"path":"p","stats":` + quoted(text) + `}}`
 	b := NewBuilder(layout, Options{Allocator: arrowtest.Allocator(t)})
-	var l Line
+	var l logline.Line
 	for range 3 { // from the second time on, keys are guessed
 		if err := b.Append(&File{Stats: text}); err != nil {
 			t.Fatal(err)

@@ -134,7 +134,7 @@ func factsOfTexts(t *testing.T, layout *Layout, texts []string, behind string, c
 		r.statisticsText([]byte(text + behind)[:len(text)])
 		quoted := `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(text) + `"`
 		r.begin(2*i + 1)
-		ends = append(ends, r.statisticsString([]byte(quoted + behind)[:len(quoted)], 0))
+		ends = append(ends, r.StatisticsString([]byte(quoted + behind)[:len(quoted)], 0))
 	}
 	raw := &Raw{Len: (2 + fewTexts) * len(texts), StatsBuffered: func(int) bool { return true }}
 	raw.StatsText = func(row int) ([]byte, error) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/cputime"
 	"github.com/deltaskip/deltaskip/internal/testing/spelling"
 )
@@ -50,7 +51,7 @@ func batchOfTexts(t testing.TB, layout *Layout, texts [][]byte, buffered bool) *
 }
 
 func batchOfLines(t testing.TB, b *Builder, lines [][]byte) *Batch {
-	var l Line
+	var l logline.Line
 	for _, line := range lines {
 		if err := b.AppendLine(line, &l); err != nil {
 			t.Fatal(err)

@@ -171,8 +171,8 @@ func (r *reader) begin(row int) {
 	}
 }
 
-// forgetStatistics clears what was read from the current row's statistics.
-func (r *reader) forgetStatistics() {
+// ForgetStatistics clears what was read from the current row's statistics.
+func (r *reader) ForgetStatistics() {
 	r.records[r.row] = -1
 	for i := range r.columns {
 		if c := &r.columns[i]; !c.exact {
@@ -181,8 +181,8 @@ func (r *reader) forgetStatistics() {
 	}
 }
 
-// forgetPartition clears what was read from the current row's partition values.
-func (r *reader) forgetPartition() {
+// ForgetPartition clears what was read from the current row's partition values.
+func (r *reader) ForgetPartition() {
 	for i := range r.columns {
 		if c := &r.columns[i]; c.exact {
 			c.reset(r.row)
@@ -198,20 +198,20 @@ func (r *reader) statisticsText(text []byte) {
 	}
 	text = text[jsonscan.Space(text, 0):]
 	if end := r.statistics(text, jsonscan.Plain); end < 0 || jsonscan.Space(text, end) != len(text) {
-		r.forgetStatistics()
+		r.ForgetStatistics()
 	}
 }
 
-// statisticsString parses statistics inside an action, as a string whose opening quote is at i. It reads them in place
+// StatisticsString parses statistics inside an action, as a string whose opening quote is at i. It reads them in place
 // if it can, and otherwise unescapes them first.
-func (r *reader) statisticsString(s []byte, i int) int {
+func (r *reader) StatisticsString(s []byte, i int) int {
 	start := i + 1
 	rest := s[start:]
 	rest = rest[:min(len(rest), r.limit)]
 	if n := r.statistics(rest, jsonscan.Escaped); jsonscan.At(rest, n) == '"' {
 		return start + n + 1
 	}
-	r.forgetStatistics()
+	r.ForgetStatistics()
 	end := jsonindex.SkipCharacters(s, start)
 	if end < 0 {
 		return end
@@ -348,8 +348,8 @@ func (r *reader) stringAt(f *field, sd side, s []byte, i int, quote byte) int {
 	return end
 }
 
-// partitionValuesAt parses the object with an add's partition values, which starts at i.
-func (r *reader) partitionValuesAt(s []byte, i int) int {
+// PartitionValuesAt parses the object with an add's partition values, which starts at i.
+func (r *reader) PartitionValuesAt(s []byte, i int) int {
 	r.visit++
 	return jsonindex.Members(s, i, r.values.keys(), jsonscan.MaxDepth-2, func(id, i int) int {
 		p := &r.partitions[id]

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -188,7 +189,7 @@ func TestStatisticsFromFooters(t *testing.T) {
 			}
 			b := NewBuilder(layout, o)
 			if err := b.AppendLine([]byte(`{"add":{"path":"p","dataChange":true,"stats":`+quoted(tt.stats)+`}}`),
-				new(Line)); err != nil {
+				new(logline.Line)); err != nil {
 				t.Fatal(err)
 			}
 			if got := describeBatch(b.Flush(), 0)[0]; got != tt.want {
@@ -216,7 +217,7 @@ func TestStatisticsFromFooters(t *testing.T) {
 func TestSetTrust(t *testing.T) {
 	layout := newLayout(t, "c double")
 	b := NewBuilder(layout, Options{Allocator: arrowtest.Allocator(t), OwnTrust: FullTrust})
-	var l Line
+	var l logline.Line
 	line := []byte(`{"add":{"path":"p","dataChange":true,"stats":` + quoted(stats("1", "3")) + `}}`)
 	for _, trust := range []Trust{FullTrust, 0, FullTrust, NaNCounts} {
 		b.SetTrust(trust)

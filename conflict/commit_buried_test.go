@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -293,7 +294,8 @@ func TestCommitAndResolveAgreeOnACommitThatLooksInnocent(t *testing.T) {
 						t.Errorf("%s, interrupted %t, id %q: %s, %v", name, interrupted, id, fate, err)
 					}
 				}
-				if found, err := FindTransaction(t.Context(), c.log, "ours", FindOptions{}); err != nil ||
+				found, err := txnsearch.Find(t.Context(), c.log, "ours", Holds, txnsearch.Options{})
+				if err != nil ||
 					found.Commit != nil || len(found.Gone) == 0 {
 					t.Errorf("%s, interrupted %t: %+v, %v", name, interrupted, found, err)
 				}

@@ -7,12 +7,16 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
+
+type found = txnsearch.Result
 
 // cleanedLog returns a log of commits 0 to newest, except for the versions that are gone. The transaction id of each
 // commit is "t" followed by its version. The commit of version 4 also contains "member".
@@ -37,42 +41,43 @@ func cleanedLog(t interface {
 	return deltalog.Open(store, deltalog.Options{}), store
 }
 
-func TestFindTransactionTellsWhichVersionsAreGone(t *testing.T) {
+func TestSearchTellsWhichVersionsAreGone(t *testing.T) {
 	first := func(v int64) bool { return v < 3 }
 	middle := func(v int64) bool { return v == 2 || v == 5 || v == 6 }
 	for _, tt := range []struct {
 		name string
 		gone func(int64) bool
 		id   string
-		o    FindOptions
-		want Search // only the version of the commit is compared
+		o    txnsearch.Options
+		want found // only the version of the commit is compared
 	}{
-		{"there", first, "t7", FindOptions{},
-			Search{From: 0, To: 9, Commit: &WinnerInfo{Version: 7}, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
-		{"a member of a group", first, "member", FindOptions{},
-			Search{From: 0, To: 9, Commit: &WinnerInfo{Version: 4}, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
-		{"cleaned up", first, "t1", FindOptions{}, Search{From: 0, To: 9, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
-		{"missing in the middle", middle, "t5", FindOptions{},
-			Search{From: 0, To: 9, Gone: []deltalog.Range{{First: 2, Last: 2}, {First: 5, Last: 6}}}},
-		{"before a gap", middle, "t0", FindOptions{},
-			Search{
-				From: 0, To: 9, Commit: &WinnerInfo{Version: 0},
+		{"there", first, "t7", txnsearch.Options{},
+			found{From: 0, To: 9, Commit: &deltalog.Commit{Version: 7}, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
+		{"a member of a group", first, "member", txnsearch.Options{},
+			found{From: 0, To: 9, Commit: &deltalog.Commit{Version: 4}, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
+		{"cleaned up", first, "t1", txnsearch.Options{},
+			found{From: 0, To: 9, Gone: []deltalog.Range{{First: 0, Last: 2}}}},
+		{"missing in the middle", middle, "t5", txnsearch.Options{},
+			found{From: 0, To: 9, Gone: []deltalog.Range{{First: 2, Last: 2}, {First: 5, Last: 6}}}},
+		{"before a gap", middle, "t0", txnsearch.Options{},
+			found{
+				From: 0, To: 9, Commit: &deltalog.Commit{Version: 0},
 				Gone: []deltalog.Range{{First: 2, Last: 2}, {First: 5, Last: 6}},
 			}},
-		{"a part that ends within a gap", middle, "t", FindOptions{From: 1, To: new(int64(5))},
-			Search{From: 1, To: 5, Gone: []deltalog.Range{{First: 2, Last: 2}, {First: 5, Last: 5}}}},
-		{"after the newest", first, "t", FindOptions{From: 10}, Search{From: 10, To: 9}},
+		{"a part that ends within a gap", middle, "t", txnsearch.Options{From: 1, To: new(int64(5))},
+			found{From: 1, To: 5, Gone: []deltalog.Range{{First: 2, Last: 2}, {First: 5, Last: 5}}}},
+		{"after the newest", first, "t", txnsearch.Options{From: 10}, found{From: 10, To: 9}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			log, _ := cleanedLog(t, 9, tt.gone)
-			got, err := FindTransaction(context.Background(), log, tt.id, tt.o)
+			got, err := txnsearch.Find(t.Context(), log, tt.id, Holds, tt.o)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got.Commit != nil {
-				got.Commit = &WinnerInfo{Version: got.Commit.Version}
+				got.Commit = &deltalog.Commit{Version: got.Commit.Version}
 			}
-			if diff := cmp.Diff(&tt.want, got,
+			if diff := cmp.Diff(&tt.want, got, cmpopts.IgnoreUnexported(deltalog.Commit{}),
 				cmp.Comparer(func(a, b []deltalog.Range) bool { return fmt.Sprint(a) == fmt.Sprint(b) })); diff != "" {
 				t.Error(diff)
 			}
@@ -80,9 +85,9 @@ func TestFindTransactionTellsWhichVersionsAreGone(t *testing.T) {
 	}
 }
 
-// TestFindTransactionNeverDeniesWhatMayHaveBeen: whatever is cleaned up, a transaction that was committed is found, or
+// TestSearchNeverDeniesWhatMayHaveBeen: whatever is cleaned up, a transaction that was committed is found, or
 // may be in a version that is gone.
-func TestFindTransactionNeverDeniesWhatMayHaveBeen(t *testing.T) {
+func TestSearchNeverDeniesWhatMayHaveBeen(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		newest := rapid.Int64Range(0, 12).Draw(t, "newest")
 		gone := map[int64]bool{}
@@ -91,7 +96,7 @@ func TestFindTransactionNeverDeniesWhatMayHaveBeen(t *testing.T) {
 		}
 		log, _ := cleanedLog(t, newest, func(v int64) bool { return gone[v] })
 		v := rapid.Int64Range(0, newest).Draw(t, "version")
-		s, err := FindTransaction(context.Background(), log, fmt.Sprint("t", v), FindOptions{Workers: 2})
+		s, err := txnsearch.Find(t.Context(), log, fmt.Sprint("t", v), Holds, txnsearch.Options{Workers: 2})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +138,7 @@ func TestResolveDoesNotCallAGoneVersionOpen(t *testing.T) {
 }
 
 // Any set of commits is deleted before the listing, and any other set right after it.
-func TestFindTransactionReportsCommitsThatVanishDuringTheSearch(t *testing.T) {
+func TestSearchReportsCommitsThatVanishDuringTheSearch(t *testing.T) {
 	const newest = 4
 	for early := range 1 << newest {
 		for late := range 1 << newest {
@@ -154,7 +159,8 @@ func TestFindTransactionReportsCommitsThatVanishDuringTheSearch(t *testing.T) {
 				want[len(want)-1].Last = v
 			}
 			store := storetest.Faulty(listed, func(c storetest.Call) storetest.Fault { return faults[c.Name] })
-			got, err := FindTransaction(t.Context(), deltalog.Open(store, deltalog.Options{}), "absent", FindOptions{})
+			log := deltalog.Open(store, deltalog.Options{})
+			got, err := txnsearch.Find(t.Context(), log, "absent", Holds, txnsearch.Options{})
 			if err != nil || !slices.Equal(got.Gone, want) {
 				t.Fatalf("early %04b, late %04b: got %+v, %v; want %v", early, late, got, err, want)
 			}

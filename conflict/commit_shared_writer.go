@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 )
 
 // This file keeps offers exactly-once. It decides which transactions may be offered, and what the log says about an
@@ -336,8 +337,8 @@ func (c *Committer) fateOfOffer(ctx context.Context, offer offerName, txnID stri
 	switch {
 	case errors.As(err, &gap) && gap.CleanedUp:
 		// The versions that are left can only prove that it was committed.
-		s, err := FindTransaction(ctx, c.log, txnID,
-			FindOptions{From: offer.From, To: new(offer.Last()), Workers: maxFollowed})
+		s, err := txnsearch.Find(ctx, c.log, txnID, Holds,
+			txnsearch.Options{From: offer.From, To: new(offer.Last()), Workers: maxFollowed})
 		if err != nil {
 			return StillOpen, err
 		}

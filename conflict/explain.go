@@ -6,78 +6,26 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/reach"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // An Explanation describes how far a transaction's reads reach into the files of the winners. It contains the facts
 // behind a [Result], which ends at the first conflicting file.
 type Explanation struct {
 	Isolation Isolation
-	Unusable  []Unusable // by read, for the metadata that the transaction read
+	Unusable  []vectorized.Unusable // by read, for the metadata that the transaction read
 	// Separating has, for each read, the columns that can exclude files by their statistics. Partition columns are left
 	// out.
 	Separating [][]*schema.Column
-	Winners    []Reach // in version order; the last one may be a winner that conflicts before its files are examined
+	// Winners are in version order. The last one may be a winner that conflicts before its files are examined.
+	Winners []reach.Winner
+	Commits map[int64]WinnerInfo // of the Winners, by version
 }
 
-// An Unusable is a conjunct of a read that excludes no file.
-type Unusable struct {
-	Read     int
-	Conjunct string // as SQL
-	Reason   string // in plain words
-}
-
-// A Reach describes which of one winner's files a transaction's reads may have missed. It is based on partitions and
-// statistics, whatever the checker's mode is.
-type Reach struct {
-	Winner        WinnerInfo
-	Adds, Removes int
-	// Rearranged is set if the winner only moved rows between files: it adds and removes files, all with dataChange
-	// false.
-	Rearranged bool
-	// Exempt is the reason, in words, why the added files don't count; it is empty if they count.
-	Exempt string
-
-	// If the added files count, SkippedByPartition is the number of files whose partition no read may match.
-	// SkippedByStats is the number of files in which statistics prove that no row matches a read. The other files may
-	// contain such a row, and Files lists the first of them.
-	SkippedByPartition, SkippedByStats int64
-	Files                              []ReachedFile // the first ten, in the order of the commit
-	// Failure is why statistics could not be used; nil if they were used.
-	Failure error
-
-	// RemovedRead is the number of removed files that the transaction read. RemovedTwice is the number of removed files
-	// that the transaction removes as well.
-	RemovedRead, RemovedTwice int64
-	// Shared lists the first ten removed files that the transaction removes as well, or marked rows of.
-	Shared []SharedFile
-
-	// Err ended the explanation before the winner's files were examined. It is a [*Conflict], or the error that left
-	// the outcome undetermined.
-	Err error
-}
-
-// Reached returns how many of the added files may contain a row that the transaction should have read.
-func (r *Reach) Reached() int64 {
-	if r.Exempt != "" || r.Err != nil {
-		return 0
-	}
-	return int64(r.Adds) - r.SkippedByPartition - r.SkippedByStats
-}
-
-// A ReachedFile is an added file that may contain a row of a read, with what is known about the file.
-type ReachedFile struct {
-	Path      string
-	Partition string // such as "[p=1]"; empty on an unpartitioned table
-	Read      int    // the first read that may match; -1 if it is unknown what the transaction read
-	Predicate string // the predicate of that read, as SQL; a long one is abridged
-	Reason    Reason // the reason that a conflict in mode Stats would have
-	Conjunct  string // PREDICATE_NOT_USABLE: a conjunct that excludes no file
-	Ranges    string // what the file's statistics contain, as text for people
-}
-
-// maxReached is the maximum number of files that a Reach lists.
+// maxReached is the maximum number of files that are listed for a winner.
 const maxReached = 10
 
 // Explain examines every winner up to version last as mode Stats does. It examines all files of a winner, whether or
@@ -94,7 +42,7 @@ func (c *Checker) Explain(ctx context.Context, txn *Transaction, last int64) (*E
 		return nil, err
 	}
 	files = slices.DeleteFunc(files, func(f deltalog.CommitFile) bool { return f.Version > last })
-	e := &Explanation{Isolation: t.isolation}
+	e := &Explanation{Isolation: t.isolation, Commits: map[int64]WinnerInfo{}}
 	if txn.ReadVersion >= 0 && len(txn.Reads) > 0 {
 		p := t.probe(&by)
 		e.Unusable, e.Separating = p.unusable(), p.separating()
@@ -103,26 +51,28 @@ func (c *Checker) Explain(ctx context.Context, txn *Transaction, last int64) (*E
 		if err != nil {
 			return nil, err
 		}
-		reach := by.reach(ctx, t, w)
+		e.Commits[w.Version] = InfoOf(w.Commit)
+		r := by.reachInto(ctx, t, w)
 		w.release()
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		e.Winners = append(e.Winners, reach)
-		if reach.Err != nil {
+		e.Winners = append(e.Winners, r)
+		if r.Err != nil {
 			break
 		}
 	}
 	return e, nil
 }
 
-// reach examines one winner. It also adopts from the winner what is needed to interpret the next winner's files.
-func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) {
-	r = Reach{Winner: InfoOf(w.Commit), Adds: w.NumAdds(), Removes: len(w.Removes), Rearranged: w.rearranged()}
+// reachInto examines one winner. It also adopts from the winner what is needed to interpret the next winner's files.
+func (c *Checker) reachInto(ctx context.Context, t *candidate, w *winner) (found reach.Winner) {
+	found = reach.Winner{Version: w.Version, Adds: w.NumAdds(), Removes: len(w.Removes), Rearranged: w.rearranged()}
+	r := reaching{&found}
 	defer host.Recover(&r.Err)
 	for _, check := range beforeFiles {
 		if r.Err = check(t, w); r.Err != nil {
-			return r
+			return found
 		}
 	}
 	t.next = w.Version + 1
@@ -136,56 +86,59 @@ func (c *Checker) reach(ctx context.Context, t *candidate, w *winner) (r Reach) 
 		}
 	}
 	if r.Shared, r.Err = (&rowCheck{c: c, t: t, w: w}).sharedFiles(ctx); r.Err != nil {
-		return r
+		return found
 	}
 	if r.Adds == 0 {
-		return r
+		return found
 	}
 	if r.Exempt = t.exempt(w); r.Exempt != "" {
-		return r
+		return found
 	}
 	partitioned := len(t.read.partitions) > 0
 	switch {
 	case t.txn.ReadWholeTable:
-		r.Err = r.listAll(t, w, ReachedFile{Read: -1, Reason: WholeTableRead})
-		return r
+		r.Err = r.listAll(t, w, reach.File{Read: -1, Reason: string(WholeTableRead)})
+		return found
 	case t.judgedByPartitionsRead():
 		r.Err = r.listPartitionsRead(ctx, c, t, w)
-		return r
+		return found
 	case len(t.txn.Reads) == 0:
-		r.Err = r.listAll(t, w, ReachedFile{Read: -1, Reason: EmptyReadPredicates})
-		return r
+		r.Err = r.listAll(t, w, reach.File{Read: -1, Reason: string(EmptyReadPredicates)})
+		return found
 	}
 	p := t.probe(c)
 	if r.Failure = p.failure; r.Failure == nil {
 		if r.Failure = r.scan(ctx, t, w, p, p.stats, c.colstats()); r.Failure == nil {
-			return r
+			return found
 		}
 	}
 	if !partitioned || p.off() == nil || r.scan(ctx, t, w, p, p.off(), c.colstats()) != nil {
-		r.Err = r.listAll(t, w, ReachedFile{Predicate: t.txn.Reads[0].brief(), Reason: SkippingFailed})
+		r.Err = r.listAll(t, w, reach.File{Predicate: t.txn.Reads[0].brief(), Reason: string(SkippingFailed)})
 	}
-	return r
+	return found
 }
 
+// A reaching fills in the facts about one winner.
+type reaching struct{ *reach.Winner }
+
 // listPartitionsRead lists the files that checkPartitionsRead looks for.
-func (r *Reach) listPartitionsRead(ctx context.Context, c *Checker, t *candidate, w *winner) error {
+func (r reaching) listPartitionsRead(ctx context.Context, c *Checker, t *candidate, w *winner) error {
 	p := t.partitionsRead(c)
 	if p == nil {
 		r.SkippedByPartition = int64(r.Adds)
 		return nil
 	}
 	if p.off() == nil || r.scan(ctx, t, w, p, p.off(), c.colstats()) != nil {
-		return r.listAll(t, w, ReachedFile{Read: -1, Reason: EmptyReadPredicates})
+		return r.listAll(t, w, reach.File{Read: -1, Reason: string(EmptyReadPredicates)})
 	}
 	for i, f := range r.Files {
-		r.Files[i] = ReachedFile{Path: f.Path, Partition: f.Partition, Read: -1, Reason: EmptyReadPredicates}
+		r.Files[i] = reach.File{Path: f.Path, Partition: f.Partition, Read: -1, Reason: string(EmptyReadPredicates)}
 	}
 	return nil
 }
 
 // listAll lists the winner's first files. All files count, for the reason in why.
-func (r *Reach) listAll(t *candidate, w *winner, why ReachedFile) error {
+func (r reaching) listAll(t *candidate, w *winner, why reach.File) error {
 	r.SkippedByPartition, r.SkippedByStats = 0, 0
 	r.Files = nil
 	for i := range min(w.NumAdds(), maxReached) {
@@ -201,7 +154,7 @@ func (r *Reach) listAll(t *candidate, w *winner, why ReachedFile) error {
 }
 
 // scan asks a question about all of the winner's files.
-func (r *Reach) scan(
+func (r reaching) scan(
 	ctx context.Context, t *candidate, w *winner, p *probe, q *question, o colstats.Options,
 ) (err error) {
 	defer host.Recover(&err)
@@ -218,12 +171,14 @@ func (r *Reach) scan(
 			return err
 		}
 		why := q.why(ctx, w, k, o)
-		f := ReachedFile{
+		f := reach.File{
 			Path: a.Path, Partition: t.partition(a.PartitionValues), Read: why.Read, Predicate: p.text(why.Read),
-			Reason: SkippingFailed,
+			Reason: string(SkippingFailed),
 		}
 		if q == p.stats {
-			f.Reason, f.Ranges, f.Conjunct = p.explain(w, k, why)
+			var reason Reason
+			reason, f.Ranges, f.Conjunct = p.explain(w, k, why)
+			f.Reason = string(reason)
 		}
 		r.Files = append(r.Files, f)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/commit/reach"
 )
 
 func TestExplain(t *testing.T) {
@@ -50,10 +52,13 @@ func TestExplain(t *testing.T) {
 	if w.Reached() != 3 || w.SkippedByStats != 1 || w.SkippedByPartition != 0 || w.Rearranged {
 		t.Errorf("%+v", w)
 	}
-	for i, want := range []ReachedFile{
-		{"b", "", 0, "id < 50 AND rand() < 0.5", RangesOverlap, "", "id in [0, 99]"},
-		{"c", "", 1, "id = 700", RangesOverlap, "", "id in [650, 750]"},
-		{"bare", "", 0, "id < 50 AND rand() < 0.5", StatisticsMissing, "", "id without bounds"},
+	for i, want := range []reach.File{
+		{Path: "b", Predicate: "id < 50 AND rand() < 0.5", Reason: string(RangesOverlap), Ranges: "id in [0, 99]"},
+		{Path: "c", Read: 1, Predicate: "id = 700", Reason: string(RangesOverlap), Ranges: "id in [650, 750]"},
+		{
+			Path: "bare", Predicate: "id < 50 AND rand() < 0.5", Reason: string(StatisticsMissing),
+			Ranges: "id without bounds",
+		},
 	} {
 		if w.Files[i] != want {
 			t.Errorf("file %d: %+v, want %+v", i, w.Files[i], want)
@@ -92,7 +97,7 @@ func TestExplainUnboundReads(t *testing.T) {
 	}
 	w := e.Winners[0]
 	if w.Failure == nil || w.Reached() != 1 || w.SkippedByPartition != 1 || w.Files[0].Path != "in" ||
-		w.Files[0].Reason != SkippingFailed || w.Files[0].Partition != "[p=1]" {
+		w.Files[0].Reason != string(SkippingFailed) || w.Files[0].Partition != "[p=1]" {
 		t.Errorf("%+v", w)
 	}
 	if len(e.Unusable) != 1 || e.Unusable[0].Conjunct != "nope < 5" {

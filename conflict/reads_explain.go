@@ -114,7 +114,7 @@ func (p *probe) isUsableGroup(read int) bool {
 	all, err := p.alternatives()
 	has := func(g predicate.Group) bool { return slices.Contains(g.Reads, int32(read)) }
 	return err == nil && slices.ContainsFunc(all.Groups, has) &&
-		!slices.ContainsFunc(p.unusable(), func(u Unusable) bool { return u.Read == read })
+		!slices.ContainsFunc(p.unusable(), func(u vectorized.Unusable) bool { return u.Read == read })
 }
 
 // usable returns the conjuncts of a read that can exclude files.
@@ -144,10 +144,10 @@ func (p *probe) usable(read int) (usable []*predicate.Predicate) {
 
 // unusable lists the conjuncts that exclude no file: those that the program cannot use, or, if there is no program,
 // those that cannot be bound.
-func (p *probe) unusable() (list []Unusable) {
+func (p *probe) unusable() (list []vectorized.Unusable) {
 	if p.stats != nil {
 		for _, u := range p.stats.Unusable() {
-			list = append(list, Unusable(u))
+			list = append(list, u)
 		}
 		return list
 	}
@@ -155,11 +155,11 @@ func (p *probe) unusable() (list []Unusable) {
 	for i, f := range filters {
 		conjuncts := f.Conjuncts()
 		if len(conjuncts) == 0 { // a syntax error
-			list = append(list, Unusable{i, p.text(i), f.Err.Error()})
+			list = append(list, vectorized.Unusable{Read: i, Conjunct: p.text(i), Reason: f.Err.Error()})
 		}
 		for _, c := range conjuncts {
 			if c.Err != nil {
-				list = append(list, Unusable{i, c.Expr.String(), c.Err.Error()})
+				list = append(list, vectorized.Unusable{Read: i, Conjunct: c.Expr.String(), Reason: c.Err.Error()})
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/commit/reach"
 )
 
 // The preconditions for merging marks. Each error is why a file that both sides changed stays a conflict.
@@ -172,22 +173,9 @@ func (r *rowCheck) marksAllItReads() bool {
 	return len(r.t.txn.Reads) == 1 && r.checkReadsComplete() == nil
 }
 
-// A SharedFile is a file that both a winner and the transaction removed or marked rows of.
-type SharedFile struct {
-	Path string
-	// Yours and Theirs are the numbers of rows that each side marked in addition to those deleted before. Common are
-	// the rows that both marked. All are zero if Obstacle is not about rows.
-	Yours, Theirs int64
-	Common        deletionvector.Overlap
-	// Obstacle is the first unmet precondition for merging both sides' marks (Options.RowLevel). It is nil if all
-	// preconditions are met that can be checked without reading rows. Merging then depends on whether the transaction
-	// read a row that the winner marked.
-	Obstacle error
-}
-
 // sharedFiles describes the first ten files that both sides changed, whatever the options are. An error is about the
 // context.
-func (r *rowCheck) sharedFiles(ctx context.Context) (list []SharedFile, err error) {
+func (r *rowCheck) sharedFiles(ctx context.Context) (list []reach.SharedFile, err error) {
 	if r.t.read.removes.len() == 0 || len(r.w.Removes) == 0 {
 		return nil, nil
 	}
@@ -195,7 +183,7 @@ func (r *rowCheck) sharedFiles(ctx context.Context) (list []SharedFile, err erro
 		if r.t.read.removes.get(f.path) == nil || len(list) == maxReached {
 			continue
 		}
-		s := SharedFile{Path: r.w.removeOf(f.path).Path, Obstacle: r.unmergeable(f)}
+		s := reach.SharedFile{Path: r.w.removeOf(f.path).Path, Obstacle: r.unmergeable(f)}
 		if f.add != nil && r.t.read.adds.get(f.path) != nil {
 			err := r.countMarks(ctx, &s, f)
 			if s.Obstacle == nil {
@@ -212,7 +200,7 @@ func (r *rowCheck) sharedFiles(ctx context.Context) (list []SharedFile, err erro
 
 // countMarks counts the rows that each side marked in addition to the vector that it found. The two sides may have
 // found different vectors, because an earlier winner may have committed in between.
-func (r *rowCheck) countMarks(ctx context.Context, s *SharedFile, f *changedFile) error {
+func (r *rowCheck) countMarks(ctx context.Context, s *reach.SharedFile, f *changedFile) error {
 	marked := func(before *action.Remove, after *action.Add) (*deletionvector.Vector, error) {
 		was, err := r.vector(ctx, before.DeletionVector)
 		if err != nil {

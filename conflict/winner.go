@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 )
 
@@ -118,9 +119,9 @@ func (w *winner) Adds() iter.Seq2[*action.Add, error] {
 
 // scanned yields the position and the line of each add, which costs a tenth of parsing it. A line is valid until the
 // next iteration.
-func (w *winner) scanned() iter.Seq2[int, *colstats.Line] {
-	return func(yield func(int, *colstats.Line) bool) {
-		var line colstats.Line
+func (w *winner) scanned() iter.Seq2[int, *logline.Line] {
+	return func(yield func(int, *logline.Line) bool) {
+		var line logline.Line
 		for i := range w.NumAdds() {
 			if err := line.Scan(w.AddLine(i)); err != nil {
 				panic(err) // a bug: the same scanner accepted the line when the commit was parsed

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -226,7 +227,7 @@ func (d *decodedFiles) newBatch(ctx context.Context, part int) (*colstats.Batch,
 func (d *decodedFiles) decode(from, to int) (_ *colstats.Batch, err error) {
 	b := colstats.NewBuilder(d.layout, d.o)
 	defer b.Close()
-	var line colstats.Line
+	var line logline.Line
 	for i := from; i < to; i++ {
 		if d.side == addedSide {
 			err = b.AppendLine(d.w.AddLine(i), &line)

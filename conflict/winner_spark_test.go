@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 )
 
 // ordersTable is partitioned by day, and has statistics of seven columns.
@@ -95,7 +95,7 @@ func BenchmarkSparkWinner(b *testing.B) {
 				}
 			})
 			b.Run("step=validate", func(b *testing.B) {
-				var line colstats.Line
+				var line logline.Line
 				for b.Loop() {
 					for text := range bytes.Lines(commit) {
 						if err := line.Scan(text); err != nil {

@@ -205,7 +205,7 @@ func reached(t *testing.T, log *deltalog.Log, where string) (files []string) {
 	}
 	for _, winner := range explanation.Winners {
 		if winner.Err != nil || winner.Exempt != "" {
-			t.Fatalf("the files of winner %d don't count: %v %s", winner.Winner.Version, winner.Err, winner.Exempt)
+			t.Fatalf("the files of winner %d don't count: %v %s", winner.Version, winner.Err, winner.Exempt)
 		}
 		for _, file := range winner.Files {
 			files = append(files, file.Path)

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
@@ -201,14 +202,14 @@ type parsedLines struct {
 }
 
 // scanners holds Lines for reuse, so that a small commit allocates none.
-var scanners = sync.Pool{New: func() any { return new(colstats.Line) }}
+var scanners = sync.Pool{New: func() any { return new(logline.Line) }}
 
 // parsePiece parses some lines. It calls builder before the first add, with the actions so far; builder may return nil.
 // If a builder is given, all lines must fit in one batch.
 func parsePiece(
 	data []byte, maxActionBytes int, builder func(before []action.Action) *colstats.Builder,
 ) (p parsedLines) {
-	scanned := scanners.Get().(*colstats.Line)
+	scanned := scanners.Get().(*logline.Line)
 	defer func() {
 		_ = scanned.Scan(nil) // drops references to data
 		scanners.Put(scanned)
@@ -249,7 +250,7 @@ func parsePiece(
 		}
 		if a != nil {
 			p.actions = append(p.actions, a)
-		} else if scanned.Kind == colstats.AddLine {
+		} else if scanned.Kind == logline.Add {
 			builder = nil      // the add is spelled differently, so the batch would lack it
 			if p.adds == nil { // lines of adds have similar lengths
 				p.adds = make([]addText, 0, len(data)/len(text)+1)
@@ -268,17 +269,17 @@ func parsePiece(
 
 // parseLine returns the action of a line. It returns nil for an empty object, and for an add, which scan leaves in
 // scanned. It refuses all lines that a replay refuses.
-func parseLine(text []byte, scanned *colstats.Line, scan func([]byte) error) (action.Action, error) {
+func parseLine(text []byte, scanned *logline.Line, scan func([]byte) error) (action.Action, error) {
 	if bytes.HasPrefix(text, []byte(`{"remove":`)) {
 		if r, ok := action.ParseLikeScanner(text).(*action.Remove); ok {
 			return r, action.CheckInside(unsafe.Slice(unsafe.StringData(r.Path), len(r.Path)))
 		}
 	}
 	err := scan(text)
-	if err == nil && (scanned.Kind == colstats.AddLine || scanned.Kind == colstats.RemoveLine) {
+	if err == nil && (scanned.Kind == logline.Add || scanned.Kind == logline.Remove) {
 		err = action.CheckInside(scanned.Path)
 	}
-	if err != nil || scanned.Kind == colstats.AddLine {
+	if err != nil || scanned.Kind == logline.Add {
 		return nil, err
 	}
 	a, err := action.Parse(text)
@@ -361,7 +362,7 @@ func (c *Commit) Batches(
 		}
 		b := colstats.NewBuilder(layout, o)
 		defer b.Close()
-		var scanned colstats.Line
+		var scanned logline.Line
 		for _, add := range adds {
 			if err := b.AppendLine(add.text, &scanned); err != nil {
 				b.Flush().Release()

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -100,12 +100,12 @@ func FuzzLineOfCommit(f *testing.F) {
 // refuses the line. Adds are only scanned.
 func checkLineOfCommit(t *testing.T, text []byte) {
 	text = bytes.TrimSpace(text)
-	var line colstats.Line
+	var line logline.Line
 	want := line.Scan(text)
-	if want == nil && (line.Kind == colstats.AddLine || line.Kind == colstats.RemoveLine) {
+	if want == nil && (line.Kind == logline.Add || line.Kind == logline.Remove) {
 		want = action.CheckInside(line.Path)
 	}
-	if want == nil && line.Kind != colstats.AddLine && len(text) > 0 {
+	if want == nil && line.Kind != logline.Add && len(text) > 0 {
 		if _, err := action.Parse(text); !errors.Is(err, action.ErrEmpty) {
 			want = err
 		}

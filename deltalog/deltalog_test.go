@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -776,19 +777,19 @@ func FuzzLine(f *testing.F) {
 		if err != nil {
 			return
 		}
-		var line colstats.Line
+		var line logline.Line
 		if err := line.Scan(text); err != nil {
 			t.Fatalf("%q is a good action, but %v", text, err)
 		}
-		var kind colstats.LineKind
+		var kind logline.Kind
 		var key action.Key
 		switch a := a.(type) {
 		case *action.Add:
-			kind, key = colstats.AddLine, a.Key()
+			kind, key = logline.Add, a.Key()
 		case *action.Remove:
-			kind, key = colstats.RemoveLine, a.Key()
+			kind, key = logline.Remove, a.Key()
 		default:
-			if line.Kind == colstats.AddLine || line.Kind == colstats.RemoveLine {
+			if line.Kind == logline.Add || line.Kind == logline.Remove {
 				t.Fatalf("%q is taken for kind %d", text, line.Kind)
 			}
 			return

@@ -10,9 +10,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -242,7 +242,7 @@ func (l *Log) changes(ctx context.Context, commits []CommitFile, based <-chan st
 type changingLine struct {
 	commit     int32
 	action     action.Action // nil for an add or remove
-	kind       colstats.LineKind
+	kind       logline.Kind
 	size       int64
 	dataChange bool
 	file       fileAction // only from [Log.changesIn]
@@ -252,18 +252,18 @@ type changingLine struct {
 func (l *Log) changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) {
 	defer c.release()
 	found := make([]changingLine, 0, len(c.ranges))
-	var line colstats.Line
+	var line logline.Line
 	for at, text := range c.lines() {
 		err := line.Scan(text)
 		change := changingLine{commit: at.commit, kind: line.Kind, dataChange: line.DataChange}
 		if err == nil {
 			switch line.Kind {
-			case colstats.AddLine, colstats.RemoveLine:
+			case logline.Add, logline.Remove:
 				err = action.CheckInside(line.Path)
 				change.size = storedadds.SizeIn(text)
 				change.file = fileActionOf(filehash.KeyOf(line.Path, line.DeletionVector), &line)
-			case colstats.CommitInfoLine, colstats.MetadataLine, colstats.ProtocolLine, colstats.TxnLine,
-				colstats.DomainMetadataLine:
+			case logline.CommitInfo, logline.Metadata, logline.Protocol, logline.Txn,
+				logline.DomainMetadata:
 				if change.action, err = action.Parse(text); errors.Is(err, action.ErrEmpty) {
 					continue
 				}

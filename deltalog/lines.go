@@ -14,8 +14,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 )
 
@@ -87,7 +87,7 @@ func (c *chunk) lines() iter.Seq2[place, []byte] {
 
 // drop removes the lines of some files. An invalid line stays, so that the chunk's reader reports it.
 func (c *chunk) drop(skip checkpoint.Seen) {
-	var line colstats.Line
+	var line logline.Line
 	c.ranges = slices.DeleteFunc(c.ranges, func(s lineRange) bool {
 		err := line.Scan(bytes.TrimSpace(c.text[s.start:s.end]))
 		return err == nil && skip(line.Path, line.DeletionVector)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -117,7 +117,7 @@ func (c *Commit) AddKey(i int) filehash.Key {
 	if add.pathAt > 0 {
 		return filehash.KeyOf(add.text[add.pathAt:][:add.pathBytes], nil)
 	}
-	var line colstats.Line
+	var line logline.Line
 	_ = line.Scan(add.text) // the same scanner has accepted the line
 	return filehash.KeyOf(line.Path, line.DeletionVector)
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -35,8 +35,8 @@ type fileAction struct {
 	isFragile bool // see [strays.IsFragile]; for an add, only if it has a deletion vector or an escape
 }
 
-func fileActionOf(key filehash.Key, line *colstats.Line) fileAction {
-	a := fileAction{file: strays.FileBy(key, line.Path, line.DeletionVector), add: line.Kind == colstats.AddLine}
+func fileActionOf(key filehash.Key, line *logline.Line) fileAction {
+	a := fileAction{file: strays.FileBy(key, line.Path, line.DeletionVector), add: line.Kind == logline.Add}
 	a.isFragile = !a.file.IsBare() || !a.add && !strays.HasOneSpelling(line.Path)
 	return a
 }
@@ -130,7 +130,7 @@ func (l *Log) ReportRemoves(c *Commit) {
 		}
 	}
 	if len(files.Removed) > 0 || recent.Bytes() > 0 {
-		var line colstats.Line
+		var line logline.Line
 		for _, add := range c.adds {
 			_ = line.Scan(add.text) // the same scanner has accepted the line
 			files.Added = append(files.Added, strays.FileOf(line.Path, line.DeletionVector))

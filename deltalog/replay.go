@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -194,27 +195,27 @@ func (r *replay) own(commit int32) {
 func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chunkContent, error) {
 	defer c.release()
 	f := chunkContent{keys: make([]keyAt, 0, len(c.ranges))}
-	var line colstats.Line
+	var line logline.Line
 	for at, text := range c.lines() {
 		file := &commits[at.commit].Entry
 		if err := line.Scan(text); err != nil {
 			return f, damaged(store, *file, int(at.line), err)
 		}
 		switch line.Kind {
-		case colstats.AddLine, colstats.RemoveLine:
+		case logline.Add, logline.Remove:
 			if err := action.CheckInside(line.Path); err != nil {
 				return f, damaged(store, *file, int(at.line), err)
 			}
 			key := filehash.KeyOf(line.Path, line.DeletionVector)
 			f.keys = append(f.keys, keyAt{key, at, fileActionOf(key, &line)})
-			f.hasVectors = f.hasVectors || line.Kind == colstats.AddLine && len(line.DeletionVector) > 0
+			f.hasVectors = f.hasVectors || line.Kind == logline.Add && len(line.DeletionVector) > 0
 			if r.summaryChanges != nil {
 				size := storedadds.SizeIn(text)
 				f.changes = append(f.changes,
 					changingLine{commit: at.commit, kind: line.Kind, size: size, dataChange: line.DataChange})
 				f.hashes = append(f.hashes, filehash.Of(line.Path, line.DeletionVector))
 			}
-		case colstats.CommitInfoLine:
+		case logline.CommitInfo:
 			if info, err := parse[*action.CommitInfo](text); err == nil {
 				operation := info.Operation()
 				trust := colstats.TrustOf(info.EngineInfo(), operation)
@@ -224,7 +225,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 				continue // only the commitInfo of the newest commit is part of a snapshot
 			}
 			fallthrough
-		case colstats.MetadataLine, colstats.ProtocolLine, colstats.TxnLine, colstats.DomainMetadataLine:
+		case logline.Metadata, logline.Protocol, logline.Txn, logline.DomainMetadata:
 			a, err := action.Parse(text)
 			if errors.Is(err, action.ErrEmpty) {
 				continue

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 )
 
@@ -31,9 +31,9 @@ type fileCounts struct {
 }
 
 // count counts an add or remove. size is that of [storedadds.SizeIn].
-func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) {
+func (t *fileCounts) count(kind logline.Kind, size int64, dataChange bool) {
 	sum, unsized := &t.removes, &t.unsizedRemoves
-	if kind == colstats.AddLine {
+	if kind == logline.Add {
 		sum, unsized = &t.adds, &t.unsizedAdds
 		t.rewrites = t.rewrites || !dataChange
 	}
@@ -46,14 +46,14 @@ func (t *fileCounts) count(kind colstats.LineKind, size int64, dataChange bool) 
 func (c *Commit) fileCounts() fileCounts {
 	var t fileCounts
 	for _, a := range c.adds {
-		t.count(colstats.AddLine, storedadds.SizeIn(a.text), a.dataChange)
+		t.count(logline.Add, storedadds.SizeIn(a.text), a.dataChange)
 	}
 	for _, r := range c.Removes {
 		size := int64(-1)
 		if r.Size != nil {
 			size = *r.Size
 		}
-		t.count(colstats.RemoveLine, size, r.DataChange)
+		t.count(logline.Remove, size, r.DataChange)
 	}
 	return t
 }

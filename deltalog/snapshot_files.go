@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -124,7 +125,7 @@ func (s *Snapshot) batch(layout *colstats.Layout, o colstats.Options, c *chunk) 
 	o.OwnTrust = colstats.FullTrust
 	b := colstats.NewBuilder(layout, o)
 	defer b.Close()
-	var line colstats.Line
+	var line logline.Line
 	for at, text := range c.lines() {
 		b.SetTrust(s.replay.trust[at.commit])
 		if err := b.AppendLine(text, &line); err != nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -49,10 +49,10 @@ func (l *Log) LargeInfo(ctx context.Context, version int64) (*action.CommitInfo,
 
 // readInfo is like info, for a commit that is already open.
 func (l *Log) readInfo(commit logstore.Entry, r io.Reader) (*action.CommitInfo, error) {
-	var line colstats.Line
+	var line logline.Line
 	for text, err := range action.Texts(r, l.o.MaxActionBytes) {
 		// Some writers put the commitInfo last, or write none. Scanning a line is much faster than parsing it.
-		if err == nil && line.Scan(text.Data) == nil && line.Kind != colstats.CommitInfoLine {
+		if err == nil && line.Scan(text.Data) == nil && line.Kind != logline.CommitInfo {
 			continue
 		}
 		var a action.Action

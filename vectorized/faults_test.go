@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -103,7 +104,7 @@ func (f *fault) keeps(t *testing.T, sql string, order colstats.NaNOrder) bool {
 			t.Fatalf("%s: %v", sql, err)
 		}
 		b := colstats.NewBuilder(p.Layout(), colstats.Options{NaN: order, Zone: f.zone})
-		var line colstats.Line
+		var line logline.Line
 		if err := b.AppendLine([]byte(f.add), &line); err != nil {
 			t.Fatalf("%s: %v", f.add, err)
 		}

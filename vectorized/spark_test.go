@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -143,7 +144,7 @@ func (s *sparkTable) survivors(t *testing.T, sql string) (kept []int, err error)
 		return nil, err
 	}
 	b := colstats.NewBuilder(p.Layout(), colstats.Options{Trust: colstats.FullTrust, Zone: s.zone}) // Spark wrote them
-	var line colstats.Line
+	var line logline.Line
 	for _, add := range s.adds {
 		if err := b.AppendLine([]byte(add), &line); err != nil {
 			t.Fatalf("%s: %v", add, err)

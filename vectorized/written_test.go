@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -221,7 +222,7 @@ var builderOptions = colstats.Options{OwnTrust: colstats.FullTrust}
 // textBatch reads the files as in a log. Every other file is read as a line of a commit.
 func textBatch(t *rapid.T, p *Program, columns []*schema.Column, files []*written) *colstats.Batch {
 	b := colstats.NewBuilder(p.Layout(), builderOptions)
-	var line colstats.Line
+	var line logline.Line
 	for i, w := range files {
 		stats := w.json(columns)
 		values := map[string]*string{}

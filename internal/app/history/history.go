@@ -3,10 +3,12 @@ package history
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 )
 
 // Options select what to replay, and how. The zero Options replays every commit that is still in the log.
@@ -157,16 +159,16 @@ type Found struct {
 	// Unnamed is the number of commits without a transaction id. If Commit is nil, one of them may be the transaction
 	// of a writer that logs no ids.
 	Unnamed int
-	search  *conflict.Search // a pointer, so that values of this type can be compared
+	gone    *[]deltalog.Range // a pointer, so that values of this type can be compared
 }
 
 // Gone returns the versions asked for whose commits are no longer in the log. If Commit is nil and there are some, it
 // is unknown whether the transaction was committed.
 func (f *Found) Gone() []deltalog.Range {
-	if f.search == nil {
+	if f.gone == nil {
 		return nil
 	}
-	return f.search.Gone
+	return *f.gone
 }
 
 // Find looks for a transaction among the commits of a table, by the id in its commitInfo or by the first eight digits
@@ -174,8 +176,8 @@ func (f *Found) Gone() []deltalog.Range {
 // writer got no answer, the write may still be in progress.
 func Find(ctx context.Context, log *deltalog.Log, txnID string, o Options) (*Found, error) {
 	o = o.withDefaults()
-	s, err := conflict.FindTransaction(ctx, log, txnID,
-		conflict.FindOptions{From: o.From, To: o.To, Workers: o.Workers, Progress: o.Progress, Printed: true})
+	s, err := txnsearch.Find(ctx, log, txnID, holdsOrPrints,
+		txnsearch.Options{From: o.From, To: o.To, Workers: o.Workers, Progress: o.Progress})
 	if err != nil {
 		return nil, err
 	}
@@ -184,17 +186,32 @@ func Find(ctx context.Context, log *deltalog.Log, txnID string, o Options) (*Fou
 			return nil, err
 		}
 	}
-	f := &Found{From: s.From, To: s.To, Commit: s.Commit, Unnamed: s.Unnamed, search: s}
+	f := &Found{From: s.From, To: s.To, Unnamed: s.Unnamed, gone: &s.Gone}
+	if s.Commit != nil {
+		f.Commit = new(conflict.InfoOf(s.Commit))
+	}
 	if len(s.Gone) > 0 && s.Gone[0].First == f.From {
 		f.From = s.Gone[0].Last + 1
 	}
 	return f, nil
 }
 
+// holdsOrPrints is like [conflict.Holds], but also accepts an id as Delta on Spark prints it.
+func holdsOrPrints(c *deltalog.Commit, txnID string) bool {
+	return conflict.Holds(c, txnID) || c.Info != nil && printed(c.Info.TxnID(), txnID)
+}
+
+// printed reports whether text is the form in which Delta on Spark prints an id: a UUID up to its first hyphen.
+func printed(id, text string) bool {
+	start, _, ok := strings.Cut(id, "-")
+	return ok && len(id) == len("00000000-0000-0000-0000-000000000000") && len(start) == 8 &&
+		strings.EqualFold(start, text)
+}
+
 // checkFolder returns an error if a transaction may be committed although its commit is not in the folder of the log,
 // because there is no table, because a catalog has its newest commits, or because the search began after the newest
 // version.
-func checkFolder(ctx context.Context, log *deltalog.Log, s *conflict.Search) error {
+func checkFolder(ctx context.Context, log *deltalog.Log, s *txnsearch.Result) error {
 	var o deltalog.SnapshotOptions
 	if s.To < s.From {
 		before := max(s.From-1, 0)

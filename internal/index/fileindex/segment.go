@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 )
 
 // A segment is a list of files that commits added, in log order. The list never changes.
@@ -59,7 +60,7 @@ func (s *segment) decode(ctx context.Context, layout *colstats.Layout, files []*
 	if err != nil {
 		return b.Flush(), err
 	}
-	var scanner colstats.Line
+	var scanner logline.Line
 	for i, f := range files {
 		b.SetTrust(f.trust)
 		if err := b.AppendLine(lines[i], &scanner); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/bounds"
+	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -166,7 +167,7 @@ func TestBothFormsOfAnAddAgreeWithItsText(t *testing.T) {
 		vector + `}`, vector + `,"offset":null}`, vector + `,"offset":-0}`, vector + `,"offset":17,"future":[ 1 ]}`,
 	}
 	builder := colstats.NewBuilder(&colstats.Layout{}, colstats.Options{Lines: true})
-	var scanner colstats.Line
+	var scanner logline.Line
 	var texts [][]byte
 	var rows []int
 	for _, path := range paths {

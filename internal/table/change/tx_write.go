@@ -170,7 +170,7 @@ func (tx *Tx) Overwrite(
 	return tx.write(ctx, never, func(t Target) (Result, error) { return Overwrite(ctx, t, o, batches) })
 }
 
-// Upsert is like the function [Upsert].
+// Upsert is like [Queue.Upsert].
 func (tx *Tx) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
 	r, err := upsertRequest(o, batch)
 	if err != nil {
@@ -179,7 +179,7 @@ func (tx *Tx) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBat
 	return tx.writeByKeys(ctx, r)
 }
 
-// DeleteKeys is like the function [DeleteKeys].
+// DeleteKeys is like [Queue.DeleteKeys].
 func (tx *Tx) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (Result, error) {
 	r, err := deleteRequest(keys, tx.options())
 	if err != nil {

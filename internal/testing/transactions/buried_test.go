@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 	"github.com/deltaskip/deltaskip/internal/testing/logonly"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -437,7 +438,7 @@ func TestASearchDoesNotFindAWriteBehindACheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBurial(t)
 		burialMoments["before the listing"](b)
-		s, err := conflict.FindTransaction(t.Context(), b.log(), lateID, conflict.FindOptions{})
+		s, err := txnsearch.Find(t.Context(), b.log(), lateID, conflict.Holds, txnsearch.Options{})
 		b.must(err)
 		if s.Commit != nil || !slices.Equal(s.Gone, []deltalog.Range{{First: 0, Last: buriedVersion}}) {
 			t.Errorf("%+v", s)

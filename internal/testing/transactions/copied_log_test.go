@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 )
 
 // A copied log has versions up to copiedNewest. Checkpoints are at the multiples of copiedInterval.
@@ -87,7 +88,7 @@ func TestWritersContinueTheOldVersionsOfACopiedLog(t *testing.T) {
 	forEachCopy(t, func(b *burial, oldest int64) {
 		read := max(oldest, copiedInterval) // earlier commits are cut off
 		for version := read; version <= copiedNewest; version++ {
-			s, err := conflict.FindTransaction(b.Context(), b.log(), fmt.Sprint(version), conflict.FindOptions{})
+			s, err := txnsearch.Find(b.Context(), b.log(), fmt.Sprint(version), conflict.Holds, txnsearch.Options{})
 			if err != nil || s.Commit == nil {
 				b.Errorf("searching for version %d: %+v, %v", version, s, err)
 			}

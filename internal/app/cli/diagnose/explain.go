@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/exception"
 	"github.com/deltaskip/deltaskip/internal/app/history"
 	"github.com/deltaskip/deltaskip/internal/app/remedy"
+	"github.com/deltaskip/deltaskip/internal/commit/reach"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -236,8 +237,8 @@ func (c *checking) print(
 	if c.facts == nil {
 		return
 	}
-	for _, reach := range c.facts.Winners {
-		c.printWinner(w, reach)
+	for _, r := range c.facts.Winners {
+		c.printWinner(w, r)
 	}
 	if len(c.facts.Winners) == 0 {
 		fmt.Fprintln(w, "No commits since then.")
@@ -314,12 +315,13 @@ func (c *checking) printTransaction(w *bufio.Writer) {
 // maxShown is how many files of a winner the text names.
 const maxShown = 3
 
-func (c *checking) printWinner(w *bufio.Writer, r conflict.Reach) {
+func (c *checking) printWinner(w *bufio.Writer, r reach.Winner) {
+	commit := c.facts.Commits[r.Version]
 	blind := ""
-	if r.Winner.BlindAppend {
+	if commit.BlindAppend {
 		blind = ", a blind append"
 	}
-	base.Wrap(w, 0, 2, fmt.Sprintf("%s%s", r.Winner, blind))
+	base.Wrap(w, 0, 2, fmt.Sprintf("%s%s", commit, blind))
 	if r.Rearranged {
 		base.Wrap(w, 2, 2, "only rearranged rows: all files that it adds or removes have dataChange=false")
 	}
@@ -333,13 +335,13 @@ func (c *checking) printWinner(w *bufio.Writer, r conflict.Reach) {
 		}
 	}
 	verdict := "not checked: an earlier commit already conflicts"
-	if j, ok := c.seen.judged(r.Winner.Version); ok {
+	if j, ok := c.seen.judged(r.Version); ok {
 		verdict = judgement(j)
 	}
 	base.Wrap(w, 2, 2, verdict)
 }
 
-func (c *checking) printAdded(w *bufio.Writer, r conflict.Reach) {
+func (c *checking) printAdded(w *bufio.Writer, r reach.Winner) {
 	switch {
 	case r.Adds == 0:
 		fmt.Fprintln(w, "  added no files")
@@ -352,7 +354,7 @@ func (c *checking) printAdded(w *bufio.Writer, r conflict.Reach) {
 		fmt.Sprintf("added %s: skipped %d by partition, %d by statistics; %d of %s of version %d may contain rows "+
 			"that you read (%d of %d going by partition alone)",
 			base.Count(r.Adds, "file"), r.SkippedByPartition, r.SkippedByStats, r.Reached(), base.Count(r.Adds, "file"),
-			r.Winner.Version, int64(r.Adds)-r.SkippedByPartition, r.Adds))
+			r.Version, int64(r.Adds)-r.SkippedByPartition, r.Adds))
 	if r.Failure != nil {
 		base.Wrap(w, 2, 2, fmt.Sprintf("data skipping failed, so only partition values are compared: %v", r.Failure))
 	}
@@ -368,7 +370,7 @@ func (c *checking) printAdded(w *bufio.Writer, r conflict.Reach) {
 }
 
 // reached explains why a file may contain rows that the transaction read.
-func reached(f conflict.ReachedFile) string {
+func reached(f reach.File) string {
 	var b strings.Builder
 	b.WriteString(f.Path)
 	if f.Partition != "" {
@@ -388,7 +390,7 @@ func reached(f conflict.ReachedFile) string {
 }
 
 // removed describes which of the winner's removed files this transaction also read or removes.
-func removed(r conflict.Reach, txn *conflict.Transaction) string {
+func removed(r reach.Winner, txn *conflict.Transaction) string {
 	s := fmt.Sprintf("removed %s", base.Count(r.Removes, "file"))
 	switch {
 	case txn.ReadWholeTable:
@@ -409,7 +411,7 @@ func removed(r conflict.Reach, txn *conflict.Transaction) string {
 }
 
 // shared describes what both sides did to a file, and what prevents a merge, if anything.
-func (c *checking) shared(f conflict.SharedFile) string {
+func (c *checking) shared(f reach.SharedFile) string {
 	if f.Yours == 0 && f.Theirs == 0 && f.Obstacle != nil {
 		return fmt.Sprintf("both changed %s: %v", f.Path, f.Obstacle)
 	}
@@ -594,20 +596,20 @@ func (out *CheckJSON) explain(c *checking) {
 		out.Unusable = append(out.Unusable, unusableReadJSON(u))
 	}
 	for _, r := range c.facts.Winners {
-		out.Winners = append(out.Winners, newReachJSON(r))
+		out.Winners = append(out.Winners, newReachJSON(c.facts.Commits[r.Version], r))
 	}
 }
 
-func newReachJSON(r conflict.Reach) reachJSON {
+func newReachJSON(commit conflict.WinnerInfo, r reach.Winner) reachJSON {
 	out := reachJSON{
-		commitJSON: newCommitJSON(r.Winner), Adds: r.Adds, Removes: r.Removes, Rearranged: r.Rearranged,
+		commitJSON: newCommitJSON(commit), Adds: r.Adds, Removes: r.Removes, Rearranged: r.Rearranged,
 		Exempt:  r.Exempt,
 		Skipped: skippedJSON{r.SkippedByPartition, r.SkippedByStats}, Reached: r.Reached(), RemovedRead: r.RemovedRead,
 		RemovedTwice: r.RemovedTwice,
 	}
 	for _, f := range r.Files {
 		out.Files = append(out.Files, reachedFileJSON{
-			f.Path, f.Partition, f.Read, f.Predicate, string(f.Reason), f.Conjunct, f.Ranges,
+			f.Path, f.Partition, f.Read, f.Predicate, f.Reason, f.Conjunct, f.Ranges,
 		})
 	}
 	for _, f := range r.Shared {

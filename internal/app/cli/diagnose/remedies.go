@@ -26,7 +26,7 @@ func (c *checking) remedies(ctx context.Context, found *conflict.Conflict) []rem
 	}
 	if c.facts != nil {
 		for _, r := range c.facts.Winners {
-			if r.Winner.Version == found.Winner.Version {
+			if r.Version == found.Winner.Version {
 				job.Rearranged = r.Rearranged
 				job.Removed = r.Removes
 			}

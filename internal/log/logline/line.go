@@ -1,4 +1,6 @@
-package colstats
+// Package logline finds what a replay of the log needs from one line of a commit, in a single pass. In the same pass,
+// package colstats reads the statistics of an add.
+package logline
 
 import (
 	"bytes"
@@ -10,35 +12,35 @@ import (
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 )
 
-// A LineKind is the kind of action that a line of a commit contains.
-type LineKind uint8
+// A Kind is the kind of action that a line of a commit contains.
+type Kind uint8
 
-// These are the kinds of lines. OtherLine is an action that this version doesn't know, or no action.
+// These are the kinds of lines. Other is an action that this version doesn't know, or no action.
 const (
-	OtherLine LineKind = iota
-	AddLine
-	RemoveLine
-	CDCLine
-	MetadataLine
-	ProtocolLine
-	TxnLine
-	DomainMetadataLine
-	CommitInfoLine
-	CheckpointMetadataLine
-	SidecarLine
+	Other Kind = iota
+	Add
+	Remove
+	CDC
+	Metadata
+	Protocol
+	Txn
+	DomainMetadata
+	CommitInfo
+	CheckpointMetadata
+	Sidecar
 )
 
 var actionKeys = jsonindex.NewKeys(map[string]int{
-	"add":                int(AddLine),
-	"remove":             int(RemoveLine),
-	"cdc":                int(CDCLine),
-	"metaData":           int(MetadataLine),
-	"protocol":           int(ProtocolLine),
-	"txn":                int(TxnLine),
-	"domainMetadata":     int(DomainMetadataLine),
-	"commitInfo":         int(CommitInfoLine),
-	"checkpointMetadata": int(CheckpointMetadataLine),
-	"sidecar":            int(SidecarLine),
+	"add":                int(Add),
+	"remove":             int(Remove),
+	"cdc":                int(CDC),
+	"metaData":           int(Metadata),
+	"protocol":           int(Protocol),
+	"txn":                int(Txn),
+	"domainMetadata":     int(DomainMetadata),
+	"commitInfo":         int(CommitInfo),
+	"checkpointMetadata": int(CheckpointMetadata),
+	"sidecar":            int(Sidecar),
 })
 
 // These are the relevant keys of adds, removes and cdc actions, and of deletion vectors.
@@ -71,7 +73,7 @@ var vectorKeys = jsonindex.NewKeys(map[string]int{
 // A Line is what a replay of the log needs from one line of a commit, found in a single pass. The slices refer to the
 // line's text or to memory of the Line. They are valid until the next Scan, and only as long as the text is.
 type Line struct {
-	Kind       LineKind
+	Kind       Kind
 	Path       []byte // of an add, remove or cdc; JSON escapes are decoded, percent escapes aren't
 	DataChange bool   // of an add or remove: dataChange is present and true
 
@@ -80,18 +82,29 @@ type Line struct {
 	DeletionVector []byte
 	// PartitionValues is the JSON of that member of an add, remove or cdc. It is nil if there is none.
 	PartitionValues []byte
+	// Scratch is for a caller that has to copy the text before a scan. The copy then lives as long as the slices.
+	Scratch []byte
 
-	text, path, vector []byte // scratch
-	problem            string // what is wrong with a line that is valid JSON
+	path, vector []byte // scratch
+	problem      string // what is wrong with a line that is valid JSON
 }
 
 // Scan parses one line. The line must be white space, or one JSON object in UTF-8 with one action. Otherwise a
 // *SyntaxError says where it is wrong.
-func (l *Line) Scan(text []byte) error { return l.scan(text, nil) }
+func (l *Line) Scan(text []byte) error { return l.ScanWith(text, nil) }
 
-// scan parses one line. If r is not nil, the statistics and partition values of an add go to the current row of r.
-func (l *Line) scan(text []byte, r *reader) error {
-	l.Kind = OtherLine
+// Facts takes the statistics and the partition values of an add. Its parsers get the text and the start of a value.
+// They return the value's end, or the complement of the offset of an error.
+type Facts interface {
+	StatisticsString(s []byte, i int) int
+	PartitionValuesAt(s []byte, i int) int
+	ForgetStatistics()
+	ForgetPartition()
+}
+
+// ScanWith is like [Line.Scan]. If r is not nil, the statistics and partition values of an add go to it.
+func (l *Line) ScanWith(text []byte, r Facts) error {
+	l.Kind = Other
 	l.Path = nil
 	l.DataChange = false
 	l.DeletionVector = nil
@@ -107,11 +120,11 @@ func (l *Line) scan(text []byte, r *reader) error {
 			return jsonscan.SkipValue(text, i, jsonscan.Plain, 0)
 		case c != '{':
 			return l.fail(i, "an action that is not an object")
-		case l.Kind != OtherLine:
+		case l.Kind != Other:
 			return l.fail(i, "a second action")
 		}
-		l.Kind = LineKind(id)
-		if l.Kind > CDCLine {
+		l.Kind = Kind(id)
+		if l.Kind > CDC {
 			return jsonscan.SkipValue(text, i, jsonscan.Plain, jsonscan.MaxDepth-1)
 		}
 		end := l.fileAt(text, i, r)
@@ -127,7 +140,7 @@ func (l *Line) scan(text []byte, r *reader) error {
 		}
 		i = ^i
 	}
-	l.Kind = OtherLine
+	l.Kind = Other
 	return &SyntaxError{Offset: ^i, Message: l.complaint(text, ^i)}
 }
 
@@ -144,8 +157,8 @@ func (l *Line) complaint(text []byte, i int) string {
 }
 
 // fileAt parses an add, remove or cdc that starts at i.
-func (l *Line) fileAt(s []byte, i int, r *reader) int {
-	if l.Kind != AddLine {
+func (l *Line) fileAt(s []byte, i int, r Facts) int {
+	if l.Kind != Add {
 		r = nil
 	}
 	var times [partitionValuesKey + 1]int // how often each key occurred
@@ -167,7 +180,7 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 			}
 		case id == statsKey && c == '"':
 			if r != nil && times[id] == 1 {
-				return r.statisticsString(s, i)
+				return r.StatisticsString(s, i)
 			}
 			return jsonindex.SkipString(s, i)
 		case id == partitionValuesKey:
@@ -177,18 +190,18 @@ func (l *Line) fileAt(s []byte, i int, r *reader) int {
 	})
 	// If a key occurs twice, readers disagree on which one counts.
 	if r != nil && times[statsKey] > 1 {
-		r.forgetStatistics()
+		r.ForgetStatistics()
 	}
 	if r != nil && times[partitionValuesKey] > 1 {
-		r.forgetPartition()
+		r.ForgetPartition()
 	}
 	return end
 }
 
-// partitionValuesAt parses the partition values that start at i. If r is not nil, they go to its current row.
-func (l *Line) partitionValuesAt(s []byte, i int, r *reader) (end int) {
+// partitionValuesAt parses the partition values that start at i. If r is not nil, they go to it.
+func (l *Line) partitionValuesAt(s []byte, i int, r Facts) (end int) {
 	if r != nil && jsonscan.At(s, i) == '{' {
-		end = r.partitionValuesAt(s, i)
+		end = r.PartitionValuesAt(s, i)
 	} else {
 		end = jsonscan.SkipValue(s, i, jsonscan.Plain, jsonscan.MaxDepth-2)
 	}
@@ -260,5 +273,5 @@ type SyntaxError struct {
 }
 
 func (e *SyntaxError) Error() string {
-	return fmt.Sprintf("colstats: invalid action at byte %d: %s", e.Offset, e.Message)
+	return fmt.Sprintf("invalid action at byte %d: %s", e.Offset, e.Message)
 }
