@@ -70,7 +70,7 @@ type Offered struct {
 // Collected reports that this committer has written a shared version.
 type Collected struct {
 	Version   int64
-	Collector string // as in [SharedVersion]
+	Collector string // random, and the same for all versions of one committer
 	Members   int    // offers that the version accepted
 	Refused   int
 	Waiting   int // offers that were left for a later version

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
@@ -186,46 +187,23 @@ func (g *commitGroup) adviseSharing(ctx context.Context) {
 // Fields of commitInfo that a collector writes, besides membersKey. The first version that names an offer
 // decides it. Other fields are kept if all transactions agree, and the counts in operationMetrics are added up.
 const (
-	offersKey = "deltaskip.offers" // a [SharedVersion]
+	offersKey = "deltaskip.offers" // an [offerfile.Record]
 	// collectingKey is true if the collector goes on, so that writers should offer instead of racing. It is a separate
 	// field because writers look at it before every commit.
 	collectingKey = "deltaskip.collecting"
 )
 
-// A SharedVersion is what a version records about its members, and about the offers that it decided. An offer of a
-// group is listed once for each accepted member, and also as refused if any member was left out.
-type SharedVersion struct {
-	Collector string          `json:"collector,omitempty"` // random, and the same for all versions of one committer
-	Accepted  []AcceptedOffer `json:"accepted,omitempty"`  // in the order in which they take effect
-	Refused   []RefusedOffer  `json:"refused,omitempty"`
-}
-
-// An AcceptedOffer is a member of a shared version.
-type AcceptedOffer struct {
-	Offer        string `json:"offer"` // empty if the member's own process wrote the version without an offer
-	TxnID        string `json:"txnId"`
-	Operation    string `json:"operation"`
-	ReadVersion  int64  `json:"readVersion"`
-	UserMetadata string `json:"userMetadata,omitempty"`
-}
-
-// A RefusedOffer is an offer that no version will accept. Its writer may commit the transaction in another way.
-type RefusedOffer struct {
-	Offer  string `json:"offer"`
-	Reason string `json:"reason"` // for people
-}
-
 // SharedVersionOf returns what a commit records about members and offers, or nil if it has no such record.
-func SharedVersionOf(c *deltalog.Commit) *SharedVersion {
-	var s SharedVersion
+func SharedVersionOf(c *deltalog.Commit) *offerfile.Record {
+	var s offerfile.Record
 	if c.Info == nil || json.Unmarshal(c.Info.Get(offersKey), &s) != nil {
 		return nil
 	}
 	return &s
 }
 
-// writeTo writes the record into a commitInfo.
-func (s *SharedVersion) writeTo(info *action.CommitInfo) {
+// writeRecord writes a record into a commitInfo.
+func writeRecord(info *action.CommitInfo, s *offerfile.Record) {
 	text, _ := json.Marshal(s) // strings and numbers always marshal
 	info.Set(offersKey, text)
 }
@@ -239,10 +217,10 @@ func decides(c *deltalog.Commit, offer offerName) (refusal string, decided bool)
 	if s == nil {
 		return "", false
 	}
-	if i := slices.IndexFunc(s.Refused, func(r RefusedOffer) bool { return r.Offer == name }); i >= 0 {
+	if i := slices.IndexFunc(s.Refused, func(r offerfile.Refusal) bool { return r.Offer == name }); i >= 0 {
 		return cmp.Or(s.Refused[i].Reason, "no reason given"), true
 	}
-	return "", slices.ContainsFunc(s.Accepted, func(a AcceptedOffer) bool { return a.Offer == name })
+	return "", slices.ContainsFunc(s.Accepted, func(a offerfile.Acceptance) bool { return a.Offer == name })
 }
 
 // markCollecting announces in a commit that its writer will collect offers, if many writers have just begun to race. It

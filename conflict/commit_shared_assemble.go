@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 )
 
@@ -27,7 +28,7 @@ const refuseOperation = "REFUSE OFFERS"
 type collection struct {
 	version           versionBuilder
 	accepted, refused []*pendingOffer // refused has those of which no transaction is accepted
-	record            SharedVersion
+	record            offerfile.Record
 	bytes             int        // of the accepted offers
 	calls             int        // see [commitGroup.calls]
 	folded            *candidate // what is written
@@ -83,7 +84,7 @@ func (v *collection) hasRoomFor(p *pendingOffer, bytes int) bool {
 func (v *collection) refuse(p *pendingOffer, reason string) {
 	if len(v.refused) < maxRefused {
 		v.refused = append(v.refused, p)
-		v.record.Refused = append(v.record.Refused, RefusedOffer{p.String(), reason})
+		v.record.Refused = append(v.record.Refused, offerfile.Refusal{Offer: p.String(), Reason: reason})
 	}
 }
 
@@ -119,7 +120,7 @@ func (v *collection) take(ctx context.Context, p *pendingOffer) {
 	if left := len(p.offered) - taken; left > 0 {
 		reason := fmt.Sprintf("%d of its %d transactions, such as: %s",
 			left, len(p.offered), refusalOf(cmp.Or(failure, errMisfit)))
-		v.record.Refused = append(v.record.Refused, RefusedOffer{p.String(), reason})
+		v.record.Refused = append(v.record.Refused, offerfile.Refusal{Offer: p.String(), Reason: reason})
 	}
 }
 
@@ -151,6 +152,6 @@ func (v *collection) describe(c *Committer) *action.CommitInfo {
 	info.Set("inCommitTimestamp", nil)
 	info.SetBool(collectingKey, v.singles < maxSingles)
 	v.record.Collector = c.writer.Name()
-	v.record.writeTo(info)
+	writeRecord(info, &v.record)
 	return info
 }

@@ -316,8 +316,9 @@ func (c *Committer) resolveOffer(ctx context.Context, e *OutcomeUnknownError) (F
 	txn.OwnVersion = true // a collector would write its own record in the place of this one
 	txn.CommitInfo = &action.CommitInfo{}
 	txn.CommitInfo.SetString("operation", refuseOperation)
-	record := SharedVersion{Refused: []RefusedOffer{{e.Offer, "withdrawn, unless an earlier version has it"}}}
-	record.writeTo(txn.CommitInfo)
+	withdrawn := offerfile.Refusal{Offer: e.Offer, Reason: "withdrawn, unless an earlier version has it"}
+	record := offerfile.Record{Refused: []offerfile.Refusal{withdrawn}}
+	writeRecord(txn.CommitInfo, &record)
 	_, failure := c.Commit(ctx, txn)
 	if fate, err = c.fateOfOffer(ctx, offer, e.TxnID); err == nil && fate == StillOpen && failure != nil {
 		// Not wrapped: it is about another transaction.

@@ -6,6 +6,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 )
 
@@ -39,8 +40,10 @@ func (v *versionBuilder) ids() (ids []string) {
 }
 
 // recordOf returns what a version records about a member. offer is empty if the member wasn't offered.
-func recordOf(t *candidate, offer string) AcceptedOffer {
-	a := AcceptedOffer{Offer: offer, TxnID: t.ids[0], Operation: t.info.Operation(), ReadVersion: t.txn.ReadVersion}
+func recordOf(t *candidate, offer string) offerfile.Acceptance {
+	a := offerfile.Acceptance{
+		Offer: offer, TxnID: t.ids[0], Operation: t.info.Operation(), ReadVersion: t.txn.ReadVersion,
+	}
 	_ = json.Unmarshal(t.info.Get("userMetadata"), &a.UserMetadata) // there may be none
 	return a
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/rows"
@@ -102,7 +103,7 @@ func TestAConflictInAGroupCostsOnlyItsCaller(t *testing.T) {
 				t.Errorf("%s: %v", name, f)
 			}
 		}
-		want := []AcceptedOffer{
+		want := []offerfile.Acceptance{
 			{TxnID: "a", Operation: "MERGE", UserMetadata: "by a"},
 			{TxnID: "b", Operation: "MERGE", UserMetadata: "by b"},
 		}

@@ -42,7 +42,9 @@ func (r *Reader) Columns() []*datacolumn.Column { return r.r.Columns }
 
 // Read is like [Table.Read] for the rows that a [rows.Search] has selected in the same file. If fetched is not nil,
 // Read reads the file through it, and reads nothing ahead.
-func (r *Reader) Read(ctx context.Context, selected *rows.Selection, fetched io.ReaderAt) iter.Seq2[*Rows, error] {
+func (r *Reader) Read(
+	ctx context.Context, selected *datacolumn.Selection, fetched io.ReaderAt,
+) iter.Seq2[*Rows, error] {
 	return func(yield func(*Rows, error) bool) {
 		if len(selected.Rows) == 0 { // a mask without a set would want all rows
 			return

@@ -35,15 +35,15 @@ var catalogFeatures = []string{"catalogManaged", "catalogManaged-preview", "cata
 // can't be opened.
 func ReaderFeatures() []string { return slices.Clone(readerFeatures) }
 
-// CheckReadable returns nil if a table with this protocol can be read from any store. Otherwise it returns an
+// checkReadable returns nil if a table with this protocol can be read from any store. Otherwise it returns an
 // [UnsupportedError], or an error that matches [ErrCatalogManaged]. It ignores features that concern only writers.
-func CheckReadable(p *action.Protocol) error { return new(Log).CheckReadable(p) }
+func CheckReadable(p *action.Protocol) error { return new(Log).checkReadable(p) }
 
-// CheckReadable returns nil if this log can be read when the table has the given protocol. Unlike the function
-// CheckReadable, it accepts catalog-managed tables that are reached through their catalog.
-func (l *Log) CheckReadable(p *action.Protocol) error { return checkReadable(p, l.arbitrated) }
+// checkReadable returns nil if this log can be read when the table has the given protocol. Unlike the function
+// checkReadable, it accepts catalog-managed tables that are reached through their catalog.
+func (l *Log) checkReadable(p *action.Protocol) error { return checkReadable(p, l.arbitrated) }
 
-// checkReadable is CheckReadable for a table that is, or isn't, reached through its catalog.
+// checkReadable is checkReadable for a table that is, or isn't, reached through its catalog.
 func checkReadable(p *action.Protocol, arbitrated bool) error {
 	if p.MinReaderVersion > maxReaderVersion {
 		return &UnsupportedError{ReaderVersion: p.MinReaderVersion}

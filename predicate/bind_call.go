@@ -70,8 +70,8 @@ func (b *binder) call(e *Call) (Expr, error) {
 func opaqueCall(name string, args []Expr, reason string, t schema.Type) Expr {
 	fn, known := Lookup(name)
 	o := opaque(&Call{Name: name, Args: args}, reason, t)
-	o.present = known && fn.Present
-	if known && fn.NullIn && !fn.Volatile {
+	o.present = known && fn.present
+	if known && fn.NullIn && !fn.volatile {
 		o.Strict = strict(nil, args...)
 	}
 	return o
@@ -85,8 +85,8 @@ func (b *binder) callBound(name string, args ...Expr) (_ Expr, err error) {
 	}
 	var result schema.Type
 	var params []schema.Type
-	if fn.Resolve != nil {
-		params, result, err = fn.Resolve(args)
+	if fn.resolve != nil {
+		params, result, err = fn.resolve(args)
 		if unsupported, ok := errors.AsType[*UnsupportedError](err); ok {
 			return opaqueCall(name, args, unsupported.Reason, result), nil
 		}
@@ -95,7 +95,7 @@ func (b *binder) callBound(name string, args ...Expr) (_ Expr, err error) {
 		}
 	}
 	if fn.Eval == nil {
-		return opaqueCall(name, args, fn.Reason, result), nil
+		return opaqueCall(name, args, fn.reason, result), nil
 	}
 	if fn.Name == "array_contains" && len(partsOf(args[0])) > 0 { // statistics can prove something about IN
 		list := slices.Clone(partsOf(args[0]))

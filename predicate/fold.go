@@ -20,7 +20,7 @@ func (b *binder) constant(e Expr) bool {
 	case *Call:
 		// COLLATE is not folded, because the result would lose its explicit collation, which takes precedence over the
 		// collation of a column.
-		if e.Fn == nil || e.Fn.Eval == nil || e.Fn.Volatile || e.Fn.Inexact || e.Fn == collateFunction {
+		if e.Fn == nil || e.Fn.Eval == nil || e.Fn.volatile || e.Fn.Inexact || e.Fn == collateFunction {
 			return false
 		}
 	}
@@ -87,7 +87,7 @@ func neverNull(e Expr) bool {
 	case *Opaque:
 		return e.present
 	case *Call:
-		return e.Fn != nil && e.Fn.Present
+		return e.Fn != nil && e.Fn.present
 	case *Literal:
 		return !e.Value.Null
 	case *IsNull:

@@ -16,35 +16,35 @@ var collectionAliases = map[string]string{"cardinality": "size"}
 
 var collectionFunctions = []Function{
 	// size is not NullIn, so that null counts never skip a file: without ANSI mode, the size of NULL is -1.
-	{Name: "size", Resolve: ofCollection(toInteger, schema.Array, schema.Map), Eval: pure(size)},
-	{Name: "array_size", NullIn: true, Resolve: ofCollection(toInteger, schema.Array), Eval: pure(size)},
+	{Name: "size", resolve: ofCollection(toInteger, schema.Array, schema.Map), Eval: pure(size)},
+	{Name: "array_size", NullIn: true, resolve: ofCollection(toInteger, schema.Array), Eval: pure(size)},
 
-	{Name: "element_at", NullIn: true, Resolve: resolveElement, Eval: elementAt},
-	{Name: "try_element_at", NullIn: true, Resolve: resolveElement, Eval: nullBeyondEnds(elementAt)},
-	{Name: "get", NullIn: true, Resolve: checked(resolveElement, firstIsArray), Eval: nullBeyondEnds(subscript)},
+	{Name: "element_at", NullIn: true, resolve: resolveElement, Eval: elementAt},
+	{Name: "try_element_at", NullIn: true, resolve: resolveElement, Eval: nullBeyondEnds(elementAt)},
+	{Name: "get", NullIn: true, resolve: checked(resolveElement, firstIsArray), Eval: nullBeyondEnds(subscript)},
 
-	{Name: "array_contains", NullIn: true, Resolve: withElement(toBoolean), Eval: arrayContains},
-	{Name: "array_position", NullIn: true, Resolve: withElement(toLong), Eval: arrayPosition},
-	{Name: "array_remove", NullIn: true, Resolve: withElement(asFirst), Eval: arrayRemove},
-	{Name: "array_min", NullIn: true, Resolve: ofCollection(toElement, schema.Array), Eval: extremeElement(-1)},
-	{Name: "array_max", NullIn: true, Resolve: ofCollection(toElement, schema.Array), Eval: extremeElement(1)},
-	{Name: "array_compact", NullIn: true, Resolve: ofCollection(asFirst, schema.Array), Eval: pure(arrayCompact)},
-	{Name: "sort_array", NullIn: true, Resolve: ofCollection(asFirst, schema.Array), Eval: sortArray},
-	{Name: "array_join", NullIn: true, Resolve: resolveJoin, Eval: arrayJoin},
+	{Name: "array_contains", NullIn: true, resolve: withElement(toBoolean), Eval: arrayContains},
+	{Name: "array_position", NullIn: true, resolve: withElement(toLong), Eval: arrayPosition},
+	{Name: "array_remove", NullIn: true, resolve: withElement(asFirst), Eval: arrayRemove},
+	{Name: "array_min", NullIn: true, resolve: ofCollection(toElement, schema.Array), Eval: extremeElement(-1)},
+	{Name: "array_max", NullIn: true, resolve: ofCollection(toElement, schema.Array), Eval: extremeElement(1)},
+	{Name: "array_compact", NullIn: true, resolve: ofCollection(asFirst, schema.Array), Eval: pure(arrayCompact)},
+	{Name: "sort_array", NullIn: true, resolve: ofCollection(asFirst, schema.Array), Eval: sortArray},
+	{Name: "array_join", NullIn: true, resolve: resolveJoin, Eval: arrayJoin},
 
-	{Name: "array_distinct", NullIn: true, Resolve: ofSets(asFirst, 1), Eval: pure(arrayUnion)},
-	{Name: "array_union", NullIn: true, Resolve: ofSets(asFirst, 2), Eval: pure(arrayUnion)},
-	{Name: "array_intersect", NullIn: true, Resolve: ofSets(asFirst, 2), Eval: pure(arrayIntersect)},
-	{Name: "array_except", NullIn: true, Resolve: ofSets(asFirst, 2), Eval: pure(arrayExcept)},
-	{Name: "arrays_overlap", NullIn: true, Resolve: ofSets(toBoolean, 2), Eval: pure(arraysOverlap)},
+	{Name: "array_distinct", NullIn: true, resolve: ofSets(asFirst, 1), Eval: pure(arrayUnion)},
+	{Name: "array_union", NullIn: true, resolve: ofSets(asFirst, 2), Eval: pure(arrayUnion)},
+	{Name: "array_intersect", NullIn: true, resolve: ofSets(asFirst, 2), Eval: pure(arrayIntersect)},
+	{Name: "array_except", NullIn: true, resolve: ofSets(asFirst, 2), Eval: pure(arrayExcept)},
+	{Name: "arrays_overlap", NullIn: true, resolve: ofSets(toBoolean, 2), Eval: pure(arraysOverlap)},
 
-	{Name: "map_keys", NullIn: true, Resolve: ofCollection(toKeys, schema.Map), Eval: mapKeys},
-	{Name: "map_values", NullIn: true, Resolve: ofCollection(toValues, schema.Map), Eval: mapValues},
+	{Name: "map_keys", NullIn: true, resolve: ofCollection(toKeys, schema.Map), Eval: mapKeys},
+	{Name: "map_values", NullIn: true, resolve: ofCollection(toValues, schema.Map), Eval: mapValues},
 	{Name: "map_contains_key", Rewrite: counted(2, 2, func(a []Expr) (Expr, error) {
 		return &Call{Name: "array_contains", Args: []Expr{&Call{Name: "map_keys", Args: a[:1]}, a[1]}}, nil
 	})},
 
-	{Name: "split", NullIn: true, Resolve: signature(toStrings, 1, aString, aString, anInteger),
+	{Name: "split", NullIn: true, resolve: signature(toStrings, 1, aString, aString, anInteger),
 		Eval: withPattern(usesMatchedText, splitByPattern)},
 }
 

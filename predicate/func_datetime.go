@@ -23,26 +23,26 @@ var datetimeAliases = map[string]string{
 
 var datetimeFunctions = []Function{
 	// Fields of dates and times. The binder casts timestamps to dates for the fields of dates.
-	{Name: "year", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("year"),
+	{Name: "year", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("year"),
 		Monotonic: moves(NonDecreasing)},
-	{Name: "quarter", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("quarter")},
-	{Name: "month", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("month")},
-	{Name: "dayofmonth", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofmonth")},
-	{Name: "dayofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofyear")},
-	{Name: "dayofweek", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofweek")},
-	{Name: "weekday", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekday")},
-	{Name: "weekofyear", NullIn: true, Resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekofyear")},
-	{Name: "dayname", NullIn: true, Resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
+	{Name: "quarter", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("quarter")},
+	{Name: "month", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("month")},
+	{Name: "dayofmonth", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofmonth")},
+	{Name: "dayofyear", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofyear")},
+	{Name: "dayofweek", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofweek")},
+	{Name: "weekday", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekday")},
+	{Name: "weekofyear", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("weekofyear")},
+	{Name: "dayname", NullIn: true, resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
 		return StringOf(civil.WeekdayNames[civil.Weekday(a[0].I)][:3])
 	})},
-	{Name: "monthname", NullIn: true, Resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
+	{Name: "monthname", NullIn: true, resolve: signature(toString, 0, aDate), Eval: pure(func(a []Value) Value {
 		_, month, _ := civil.Date(a[0].I)
 		return StringOf(civil.MonthNames[month-1][:3])
 	})},
-	{Name: "hour", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("hour")},
-	{Name: "minute", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("minute")},
-	{Name: "second", NullIn: true, Zoned: true, Resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("second")},
-	{Name: "date_part", NullIn: true, Zoned: true, Resolve: resolveDatePart, Eval: datePart,
+	{Name: "hour", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("hour")},
+	{Name: "minute", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("minute")},
+	{Name: "second", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("second")},
+	{Name: "date_part", NullIn: true, Zoned: true, resolve: resolveDatePart, Eval: datePart,
 		Monotonic: func(args []Expr) Direction {
 			if field, ok := literalAt(args, 0); ok {
 				if name := civil.FieldNamed(field.S); (name == "year" || name == "yearofweek") &&
@@ -54,15 +54,15 @@ var datetimeFunctions = []Function{
 		}},
 
 	// Calendar arithmetic.
-	{Name: "date_add", NullIn: true, Resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(1),
+	{Name: "date_add", NullIn: true, resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(1),
 		Monotonic: moves(NonDecreasing, NonDecreasing)},
-	{Name: "date_sub", NullIn: true, Resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(-1),
+	{Name: "date_sub", NullIn: true, resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(-1),
 		Monotonic: moves(NonDecreasing, NonIncreasing)},
-	{Name: "datediff", NullIn: true, Resolve: signature(toInteger, 0, aDate, aDate),
+	{Name: "datediff", NullIn: true, resolve: signature(toInteger, 0, aDate, aDate),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return int32OrDoubt(t, a[0].I-a[1].I)
 		}, Monotonic: moves(NonDecreasing, NonIncreasing)},
-	{Name: "add_months", NullIn: true, Resolve: signature(toDate, 0, aDate, anInteger),
+	{Name: "add_months", NullIn: true, resolve: signature(toDate, 0, aDate, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			days := civil.AddMonths(a[0].I, a[1].I)
 			if days != int64(int32(days)) {
@@ -71,14 +71,14 @@ var datetimeFunctions = []Function{
 			return Value{Type: t, I: days}, nil
 		}, Monotonic: moves(NonDecreasing, NonDecreasing)},
 	{Name: "months_between", NullIn: true, Zoned: true,
-		Resolve: signature(toDouble, 1, aTimestamp, aTimestamp, aBoolean), Eval: monthsBetween},
-	{Name: "last_day", NullIn: true, Resolve: signature(toDate, 0, aDate), Monotonic: moves(NonDecreasing),
+		resolve: signature(toDouble, 1, aTimestamp, aTimestamp, aBoolean), Eval: monthsBetween},
+	{Name: "last_day", NullIn: true, resolve: signature(toDate, 0, aDate), Monotonic: moves(NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return int32OrDoubt(t, civil.LastDay(a[0].I))
 		}},
-	{Name: "next_day", NullIn: true, Resolve: signature(toDate, 0, aDate, aString), Eval: nextDay,
+	{Name: "next_day", NullIn: true, resolve: signature(toDate, 0, aDate, aString), Eval: nextDay,
 		Monotonic: moves(NonDecreasing)},
-	{Name: "trunc", NullIn: true, Resolve: signature(toDate, 0, aDate, aString), Monotonic: moves(NonDecreasing),
+	{Name: "trunc", NullIn: true, resolve: signature(toDate, 0, aDate, aString), Monotonic: moves(NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			unit := civil.UnitNamed(a[1].S)
 			if unit < civil.ToWeek {
@@ -87,7 +87,7 @@ var datetimeFunctions = []Function{
 			return int32OrDoubt(t, civil.TruncateDate(a[0].I, unit))
 		}},
 	{Name: "date_trunc", offset: offsetCancels, NullIn: true, Zoned: true,
-		Resolve: signature(toTimestamp, 0, aString, aTimestamp), Monotonic: moves(Unordered, NonDecreasing),
+		resolve: signature(toTimestamp, 0, aString, aTimestamp), Monotonic: moves(Unordered, NonDecreasing),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			unit := civil.UnitNamed(a[0].S)
 			if unit == civil.NoUnit {
@@ -99,13 +99,13 @@ var datetimeFunctions = []Function{
 			}
 			return Value{Type: t, I: micros}, nil
 		}},
-	{Name: "timestampadd", offset: offsetCancels, NullIn: true, Zoned: true, Resolve: resolveTimestampAdd,
+	{Name: "timestampadd", offset: offsetCancels, NullIn: true, Zoned: true, resolve: resolveTimestampAdd,
 		Eval: timestampAdd, Monotonic: moves(Unordered, NonDecreasing, NonDecreasing), Disorder: disorderOfAdd},
-	{Name: "timestampdiff", NullIn: true, Zoned: true, Resolve: signature(toLong, 0, aString, aTimestamp, aTimestamp),
+	{Name: "timestampdiff", NullIn: true, Zoned: true, resolve: signature(toLong, 0, aString, aTimestamp, aTimestamp),
 		Eval: timestampDiff, Monotonic: moves(Unordered, NonIncreasing, NonDecreasing), Disorder: disorderOfDiff},
 
 	// Conversions between dates or timestamps and numbers.
-	{Name: "make_date", NullIn: true, Resolve: signature(toDate, 0, anInteger, anInteger, anInteger),
+	{Name: "make_date", NullIn: true, resolve: signature(toDate, 0, anInteger, anInteger, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			days, err := dateOf(a[0].I, a[1].I, a[2].I)
 			if err != nil {
@@ -117,27 +117,27 @@ var datetimeFunctions = []Function{
 			return Value{Type: t, I: days}, nil
 		}},
 	{Name: "make_timestamp", offset: offsetShifts, named: true, NullIn: true, Zoned: true,
-		Resolve: timestampParts(schema.Timestamp, 1), Eval: makeTimestamp},
-	{Name: "make_timestamp_ntz", NullIn: true, Resolve: timestampParts(schema.TimestampNTZ, 0), Eval: makeTimestamp},
+		resolve: timestampParts(schema.Timestamp, 1), Eval: makeTimestamp},
+	{Name: "make_timestamp_ntz", NullIn: true, resolve: timestampParts(schema.TimestampNTZ, 0), Eval: makeTimestamp},
 	{Name: "try_make_timestamp", offset: offsetShifts, named: true, NullIn: true, Zoned: true,
-		Resolve: timestampParts(schema.Timestamp, 1), Eval: nullOnError(makeTimestamp)},
-	{Name: "try_make_timestamp_ntz", NullIn: true, Resolve: timestampParts(schema.TimestampNTZ, 0),
+		resolve: timestampParts(schema.Timestamp, 1), Eval: nullOnError(makeTimestamp)},
+	{Name: "try_make_timestamp_ntz", NullIn: true, resolve: timestampParts(schema.TimestampNTZ, 0),
 		Eval: nullOnError(makeTimestamp)},
-	{Name: "date_from_unix_date", NullIn: true, Resolve: signature(toDate, 0, anInteger),
+	{Name: "date_from_unix_date", NullIn: true, resolve: signature(toDate, 0, anInteger),
 		Monotonic: moves(NonDecreasing), Eval: pure(func(a []Value) Value {
 			return IntOf(schema.Date, a[0].I)
 		})},
-	{Name: "unix_date", NullIn: true, Resolve: signature(toInteger, 0, only(schema.Date)),
+	{Name: "unix_date", NullIn: true, resolve: signature(toInteger, 0, only(schema.Date)),
 		Monotonic: moves(NonDecreasing), Eval: pure(func(a []Value) Value {
 			return IntOf(schema.Integer, a[0].I)
 		})},
-	{Name: "unix_seconds", NullIn: true, Resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_seconds", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
 		Monotonic: moves(NonDecreasing), Eval: epoch(microsPerSecond)},
-	{Name: "unix_millis", NullIn: true, Resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_millis", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
 		Monotonic: moves(NonDecreasing), Eval: epoch(1000)},
-	{Name: "unix_micros", NullIn: true, Resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_micros", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
 		Monotonic: moves(NonDecreasing), Eval: epoch(1)},
-	{Name: "timestamp_seconds", NullIn: true, Resolve: signature(toTimestamp, 0, aStrictNumber), Eval: timestampSeconds,
+	{Name: "timestamp_seconds", NullIn: true, resolve: signature(toTimestamp, 0, aStrictNumber), Eval: timestampSeconds,
 		Monotonic: func(args []Expr) Direction {
 			switch t := args[0].Type(); {
 			case t.Kind == schema.Float || t.Kind == schema.Double, t.Scale > 6:
@@ -146,12 +146,12 @@ var datetimeFunctions = []Function{
 			}
 			return NonDecreasing
 		}},
-	{Name: "timestamp_millis", NullIn: true, Resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1000),
+	{Name: "timestamp_millis", NullIn: true, resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1000),
 		Monotonic: moves(NonDecreasing)},
-	{Name: "timestamp_micros", NullIn: true, Resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1),
+	{Name: "timestamp_micros", NullIn: true, resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1),
 		Monotonic: moves(NonDecreasing)},
 	{Name: "unix_timestamp", offset: offsetShifts, clock: true, NullIn: true, Zoned: true,
-		Resolve: resolveUnixTimestamp, Eval: unixTimestamp, Monotonic: func(args []Expr) Direction {
+		resolve: resolveUnixTimestamp, Eval: unixTimestamp, Monotonic: func(args []Expr) Direction {
 			if len(args) == 0 || args[0].Type().Kind == schema.String {
 				return Unordered
 			}
@@ -159,17 +159,17 @@ var datetimeFunctions = []Function{
 		}},
 
 	// Time zones.
-	{Name: "from_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
+	{Name: "from_utc_timestamp", named: true, NullIn: true, resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
 			return Value{Type: t, I: civil.Local(a[0].I, zone)}, err
 		}},
-	{Name: "to_utc_timestamp", named: true, NullIn: true, Resolve: signature(toTimestamp, 0, aTimestamp, aString),
+	{Name: "to_utc_timestamp", named: true, NullIn: true, resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
 			return Value{Type: t, I: civil.Instant(a[0].I, zone)}, err
 		}},
-	{Name: "convert_timezone", named: true, NullIn: true, Zoned: true, Resolve: resolveConvertTimezone,
+	{Name: "convert_timezone", named: true, NullIn: true, Zoned: true, resolve: resolveConvertTimezone,
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			from, err := env.zone(), error(nil)
 			if len(a) == 3 {
@@ -182,9 +182,9 @@ var datetimeFunctions = []Function{
 
 	// Formatting and parsing.
 	{Name: "date_format", NullIn: true, Zoned: true,
-		Resolve: withFormat(forPrinting, signature(toString, 0, aTimestamp, aString)), Eval: dateFormat},
+		resolve: withFormat(forPrinting, signature(toString, 0, aTimestamp, aString)), Eval: dateFormat},
 	{Name: "from_unixtime", NullIn: true, Zoned: true,
-		Resolve: withFormat(forPrinting, signature(toString, 1, aLong, aString)),
+		resolve: withFormat(forPrinting, signature(toString, 1, aLong, aString)),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			micros, ok := civil.MulAdd(a[0].I, microsPerSecond, 0)
 			if !ok {
@@ -210,26 +210,26 @@ var datetimeFunctions = []Function{
 	})},
 	{Name: "to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, failIfInvalid),
 		NullIn: true, Zoned: true,
-		Resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)), Eval: parseDatetime},
+		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)), Eval: parseDatetime},
 	{Name: "try_to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, nullIfInvalid),
 		NullIn: true, Zoned: true,
-		Resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)),
+		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)),
 		Eval:    nullOnError(parseDatetime)},
 	{Name: "to_timestamp_ntz", Rewrite: castUnlessFormat(schema.TimestampNTZ, failIfInvalid), NullIn: true, Zoned: true,
-		Resolve: withFormat(forParsing, signature(always(schema.TimestampNTZ), 0, aDatetimeText, aString)),
+		resolve: withFormat(forParsing, signature(always(schema.TimestampNTZ), 0, aDatetimeText, aString)),
 		Eval:    parseDatetime},
 
 	// Current time.
-	{Name: "current_date", offset: offsetShifts, clock: true, Zoned: true, Resolve: signature(toDate, 0),
+	{Name: "current_date", offset: offsetShifts, clock: true, Zoned: true, resolve: signature(toDate, 0),
 		Eval: present(func(env *Env, micros int64) Value {
 			return IntOf(schema.Date, civil.FloorDiv(civil.Local(micros, env.zone()), microsPerDay))
 		})},
-	{Name: "current_timestamp", clock: true, Resolve: signature(toTimestamp, 0),
+	{Name: "current_timestamp", clock: true, resolve: signature(toTimestamp, 0),
 		Eval: present(func(_ *Env, micros int64) Value {
 			return IntOf(schema.Timestamp, micros)
 		})},
 	{Name: "localtimestamp", offset: offsetShifts, clock: true, Zoned: true,
-		Resolve: signature(always(schema.TimestampNTZ), 0), Eval: present(func(env *Env, micros int64) Value {
+		resolve: signature(always(schema.TimestampNTZ), 0), Eval: present(func(env *Env, micros int64) Value {
 			return IntOf(schema.TimestampNTZ, civil.Local(micros, env.zone()))
 		})},
 }

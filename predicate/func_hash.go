@@ -12,7 +12,7 @@ import (
 )
 
 var hashFunctions = []Function{
-	{Name: "hash", Resolve: resolveHash(schema.Integer), Eval: pure(func(a []Value) Value {
+	{Name: "hash", resolve: resolveHash(schema.Integer), Eval: pure(func(a []Value) Value {
 		h := uint32(sparkhash.Seed)
 		for _, v := range a {
 			if !v.Null {
@@ -21,7 +21,7 @@ var hashFunctions = []Function{
 		}
 		return integer(int(int32(h)))
 	})},
-	{Name: "xxhash64", Resolve: resolveHash(schema.Long), Eval: pure(func(a []Value) Value {
+	{Name: "xxhash64", resolve: resolveHash(schema.Long), Eval: pure(func(a []Value) Value {
 		h := uint64(sparkhash.Seed)
 		for _, v := range a {
 			if !v.Null {
@@ -32,7 +32,7 @@ var hashFunctions = []Function{
 		}
 		return IntOf(schema.Long, int64(h))
 	})},
-	{Name: "typeof", Resolve: func(args []Expr) ([]schema.Type, schema.Type, error) {
+	{Name: "typeof", resolve: func(args []Expr) ([]schema.Type, schema.Type, error) {
 		types, err := resolveParams(args, 1, []param{asItIs})
 		return types, stringType, err
 	}, Eval: pure(func(a []Value) Value { return StringOf(a[0].Type.String()) })},

@@ -18,46 +18,46 @@ var mathAliases = map[string]string{
 }
 
 var mathFunctions = []Function{
-	{Name: "abs", NullIn: true, Resolve: signature(asFirst, 0, aNumber),
+	{Name: "abs", NullIn: true, resolve: signature(asFirst, 0, aNumber),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if v := a[0]; v.I < 0 || v.F < 0 || v.D.Sign() < 0 {
 				return negative(env, a, t)
 			}
 			return Value{Type: t, I: a[0].I, F: math.Abs(a[0].F), D: a[0].D}, nil
 		}},
-	{Name: "negative", NullIn: true, Resolve: signature(asFirst, 0, aNumber), Eval: negative,
+	{Name: "negative", NullIn: true, resolve: signature(asFirst, 0, aNumber), Eval: negative,
 		Monotonic: moves(NonIncreasing)},
-	{Name: "positive", NullIn: true, Resolve: signature(asFirst, 0, aNumber),
+	{Name: "positive", NullIn: true, resolve: signature(asFirst, 0, aNumber),
 		Eval: pure(func(a []Value) Value { return a[0] }), Monotonic: moves(NonDecreasing)},
-	{Name: "sign", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(func(x float64) float64 {
+	{Name: "sign", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(func(x float64) float64 {
 		if x == 0 || math.IsNaN(x) {
 			return x
 		}
 		return math.Copysign(1, x)
 	}), Monotonic: moves(NonDecreasing)},
 
-	{Name: "ceil", NullIn: true, Resolve: resolveFloor, Eval: toWhole(math.Ceil, up), Monotonic: moves(NonDecreasing)},
-	{Name: "floor", NullIn: true, Resolve: resolveFloor, Eval: toWhole(math.Floor, down),
+	{Name: "ceil", NullIn: true, resolve: resolveFloor, Eval: toWhole(math.Ceil, up), Monotonic: moves(NonDecreasing)},
+	{Name: "floor", NullIn: true, resolve: resolveFloor, Eval: toWhole(math.Floor, down),
 		Monotonic: moves(NonDecreasing)},
-	{Name: "round", NullIn: true, Resolve: resolveRound, Eval: round(halfUp), Monotonic: moves(NonDecreasing)},
-	{Name: "bround", NullIn: true, Resolve: resolveRound, Eval: round(halfEven), Monotonic: moves(NonDecreasing)},
-	{Name: "rint", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.RoundToEven),
+	{Name: "round", NullIn: true, resolve: resolveRound, Eval: round(halfUp), Monotonic: moves(NonDecreasing)},
+	{Name: "bround", NullIn: true, resolve: resolveRound, Eval: round(halfEven), Monotonic: moves(NonDecreasing)},
+	{Name: "rint", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.RoundToEven),
 		Monotonic: moves(NonDecreasing)},
 
-	{Name: "sqrt", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Sqrt)},
-	{Name: "cbrt", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Cbrt), Inexact: true},
-	{Name: "exp", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(javamath.Exp),
+	{Name: "sqrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Sqrt)},
+	{Name: "cbrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Cbrt), Inexact: true},
+	{Name: "exp", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(javamath.Exp),
 		Inexact: true},
-	{Name: "expm1", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Expm1), Inexact: true},
-	{Name: "ln", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log, 0),
+	{Name: "expm1", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Expm1), Inexact: true},
+	{Name: "ln", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log, 0),
 		Inexact: true},
-	{Name: "log10", NullIn: true, Resolve: signature(toDouble, 0, aDouble),
+	{Name: "log10", NullIn: true, resolve: signature(toDouble, 0, aDouble),
 		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln10 }, 0), Inexact: true},
-	{Name: "log2", NullIn: true, Resolve: signature(toDouble, 0, aDouble),
+	{Name: "log2", NullIn: true, resolve: signature(toDouble, 0, aDouble),
 		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln2 }, 0), Inexact: true},
-	{Name: "log1p", NullIn: true, Resolve: signature(toDouble, 0, aDouble), Eval: logarithm(math.Log1p, -1),
+	{Name: "log1p", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(math.Log1p, -1),
 		Inexact: true},
-	{Name: "log", NullIn: true, Resolve: signature(toDouble, 1, aDouble, aDouble),
+	{Name: "log", NullIn: true, resolve: signature(toDouble, 1, aDouble, aDouble),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if len(a) == 1 {
 				return logarithm(javamath.Log, 0)(env, a, t)
@@ -67,14 +67,14 @@ var mathFunctions = []Function{
 			}
 			return FloatOf(schema.Double, javamath.Log(a[1].F)/javamath.Log(a[0].F)), nil
 		}, Inexact: true},
-	{Name: "pow", NullIn: true, Resolve: signature(toDouble, 0, aDouble, aDouble), Eval: pure(func(a []Value) Value {
+	{Name: "pow", NullIn: true, resolve: signature(toDouble, 0, aDouble, aDouble), Eval: pure(func(a []Value) Value {
 		return FloatOf(schema.Double, javamath.Pow(a[0].F, a[1].F))
 	}), Inexact: true},
-	{Name: "pi", Resolve: signature(toDouble, 0),
+	{Name: "pi", resolve: signature(toDouble, 0),
 		Eval: pure(func([]Value) Value { return FloatOf(schema.Double, math.Pi) })},
-	{Name: "e", Resolve: signature(toDouble, 0),
+	{Name: "e", resolve: signature(toDouble, 0),
 		Eval: pure(func([]Value) Value { return FloatOf(schema.Double, math.E) })},
-	{Name: "factorial", NullIn: true, Resolve: signature(toLong, 0, anInteger), Eval: pure(func(a []Value) Value {
+	{Name: "factorial", NullIn: true, resolve: signature(toLong, 0, anInteger), Eval: pure(func(a []Value) Value {
 		n := a[0].I
 		if n < 0 || n > 20 {
 			return NullOf(schema.Type{Kind: schema.Long})
@@ -85,7 +85,7 @@ var mathFunctions = []Function{
 		}
 		return IntOf(schema.Long, product)
 	})},
-	{Name: "width_bucket", NullIn: true, Resolve: signature(toLong, 0, aDouble, aDouble, aDouble, aLong),
+	{Name: "width_bucket", NullIn: true, resolve: signature(toLong, 0, aDouble, aDouble, aDouble, aLong),
 		Eval: pure(widthBucket), Monotonic: func(args []Expr) Direction {
 			low, _ := literalAt(args, 1)
 			high, _ := literalAt(args, 2)
@@ -100,42 +100,42 @@ var mathFunctions = []Function{
 			return Unordered
 		}},
 
-	{Name: "pmod", NullIn: true, Resolve: resolvePmod, Eval: pmod},
-	{Name: "greatest", Resolve: resolveExtreme, Eval: extreme(1), Monotonic: rising},
-	{Name: "least", Resolve: resolveExtreme, Eval: extreme(-1), Monotonic: rising},
+	{Name: "pmod", NullIn: true, resolve: resolvePmod, Eval: pmod},
+	{Name: "greatest", resolve: resolveExtreme, Eval: extreme(1), Monotonic: rising},
+	{Name: "least", resolve: resolveExtreme, Eval: extreme(-1), Monotonic: rising},
 
-	{Name: "isnan", Resolve: signature(toBoolean, 0, oneOf(schema.Double, schema.Float)),
+	{Name: "isnan", resolve: signature(toBoolean, 0, oneOf(schema.Double, schema.Float)),
 		Eval: pure(func(a []Value) Value {
 			return BoolOf(!a[0].Null && math.IsNaN(a[0].F))
 		})},
-	{Name: "nanvl", Resolve: resolveNanvl, Eval: pure(func(a []Value) Value {
+	{Name: "nanvl", resolve: resolveNanvl, Eval: pure(func(a []Value) Value {
 		if !a[0].Null && math.IsNaN(a[0].F) {
 			return a[1]
 		}
 		return a[0]
 	})},
 
-	{Name: "&", NullIn: true, Resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a & b })},
-	{Name: "|", NullIn: true, Resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a | b })},
-	{Name: "^", NullIn: true, Resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a ^ b })},
-	{Name: "~", NullIn: true, Resolve: signature(asFirst, 0, anIntegral), Eval: pure(func(a []Value) Value {
+	{Name: "&", NullIn: true, resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a & b })},
+	{Name: "|", NullIn: true, resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a | b })},
+	{Name: "^", NullIn: true, resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a ^ b })},
+	{Name: "~", NullIn: true, resolve: signature(asFirst, 0, anIntegral), Eval: pure(func(a []Value) Value {
 		return Value{Type: a[0].Type, I: ^a[0].I}
 	}), Monotonic: moves(NonIncreasing)},
-	{Name: "shiftleft", NullIn: true, Resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
+	{Name: "shiftleft", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 { return i << n }, func(i int32, n uint) int32 { return i << n })},
-	{Name: "shiftright", NullIn: true, Resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
+	{Name: "shiftright", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 { return i >> n }, func(i int32, n uint) int32 { return i >> n }),
 		Monotonic: moves(NonDecreasing)},
-	{Name: "shiftrightunsigned", NullIn: true, Resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
+	{Name: "shiftrightunsigned", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 {
 			return int64(uint64(i) >> n)
 		}, func(i int32, n uint) int32 { return int32(uint32(i) >> n) })},
 	{Name: "bit_count", NullIn: true,
-		Resolve: signature(toInteger, 0, only(schema.Integer, schema.Byte, schema.Short, schema.Long, schema.Boolean)),
+		resolve: signature(toInteger, 0, only(schema.Integer, schema.Byte, schema.Short, schema.Long, schema.Boolean)),
 		Eval: pure(func(a []Value) Value {
 			return integer(bits.OnesCount64(uint64(a[0].I)))
 		})},
-	{Name: "bit_get", NullIn: true, Resolve: signature(always(schema.Byte), 0, anIntegral, anInteger),
+	{Name: "bit_get", NullIn: true, resolve: signature(always(schema.Byte), 0, anIntegral, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			if a[1].I < 0 || a[1].I >= 8*sizeOf(a[0].Type.Kind) {
 				return Value{}, &EvalError{

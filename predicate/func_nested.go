@@ -12,14 +12,14 @@ import (
 // so that statistics can prove something about them: (a, b) = (1, 2), (a, b) IN ((1, 2), (3, 4)).
 
 var nestedFunctions = []Function{
-	{Name: "struct", Present: true, Eval: makeList, Resolve: constructs(func(args []Expr) (schema.Type, error) {
+	{Name: "struct", present: true, Eval: makeList, resolve: constructs(func(args []Expr) (schema.Type, error) {
 		names := make([]string, len(args))
 		for i, a := range args {
 			names[i] = fieldNameOf(a, i)
 		}
 		return structOf(names, args), nil
 	})},
-	{Name: "named_struct", Present: true, Eval: makeNamed, Resolve: constructs(func(args []Expr) (schema.Type, error) {
+	{Name: "named_struct", present: true, Eval: makeNamed, resolve: constructs(func(args []Expr) (schema.Type, error) {
 		if len(args)%2 != 0 || len(args) == 0 {
 			return schema.Type{}, bindError("WRONG_NUM_ARGS.WITHOUT_SUGGESTION",
 				"named_struct takes pairs of a name and a value, not %d arguments", len(args))
@@ -36,11 +36,11 @@ var nestedFunctions = []Function{
 		}
 		return structOf(names, values), nil
 	})},
-	{Name: "array", Present: true, Eval: makeList, Resolve: constructs(func(args []Expr) (schema.Type, error) {
+	{Name: "array", present: true, Eval: makeList, resolve: constructs(func(args []Expr) (schema.Type, error) {
 		elem, err := elementOf("array", args)
 		return arrayType(elem), err
 	})},
-	{Name: "map", Present: true, Eval: makeMap, Resolve: constructs(func(args []Expr) (schema.Type, error) {
+	{Name: "map", present: true, Eval: makeMap, resolve: constructs(func(args []Expr) (schema.Type, error) {
 		if len(args)%2 != 0 {
 			return schema.Type{}, bindError("WRONG_NUM_ARGS.WITHOUT_SUGGESTION",
 				"map takes pairs of a key and a value, not %d arguments", len(args))

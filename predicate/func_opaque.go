@@ -44,7 +44,7 @@ func opaqueFunctions() []Function {
 		return func([]Expr) ([]schema.Type, schema.Type, error) { return nil, schema.Type{Kind: k}, nil }
 	}
 
-	volatile := Function{Reason: "its value may differ from row to row and from run to run", Volatile: true}
+	volatile := Function{reason: "its value may differ from row to row and from run to run", volatile: true}
 	for k, names := range map[schema.Kind]string{
 		schema.Double:  "rand random randn",
 		schema.String:  "uuid randstr",
@@ -52,20 +52,20 @@ func opaqueFunctions() []Function {
 		schema.Integer: "spark_partition_id",
 		schema.Invalid: "shuffle uniform java_method reflect try_reflect",
 	} {
-		volatile.Resolve, volatile.Present = typed(k), k != schema.Invalid
+		volatile.resolve, volatile.present = typed(k), k != schema.Invalid
 		add(names, volatile)
 	}
-	volatile.Present = true
-	volatile.Reason, volatile.Resolve = "the file that a row is read from is known to the reader only",
+	volatile.present = true
+	volatile.reason, volatile.resolve = "the file that a row is read from is known to the reader only",
 		typed(schema.String)
 	add("input_file_name", volatile)
-	volatile.Present = false
-	volatile.Reason = "it depends on the session that runs the query"
+	volatile.present = false
+	volatile.reason = "it depends on the session that runs the query"
 	add("current_user session_user user current_catalog current_database current_schema current_timezone version",
 		volatile)
-	volatile.Resolve = nil
+	volatile.resolve = nil
 	add("current_time", volatile)
-	volatile.Reason, volatile.Resolve = "it raises errors", typed(schema.Void)
+	volatile.reason, volatile.resolve = "it raises errors", typed(schema.Void)
 	add("assert_true raise_error", volatile)
 
 	for reason, names := range map[string]string{
@@ -102,7 +102,7 @@ func opaqueFunctions() []Function {
 		"time windows are not evaluated": "session_window window window_time",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			add(name, Function{Reason: reason, Resolve: typed(opaqueResults[name])})
+			add(name, Function{reason: reason, resolve: typed(opaqueResults[name])})
 		}
 	}
 
@@ -126,7 +126,7 @@ func opaqueFunctions() []Function {
 		"UNRESOLVED_ROUTINE": "collations python_worker_logs range sql_keywords variant_explode " +
 			"variant_explode_outer",
 	} {
-		add(names, Function{Rejected: class, Reason: "it is not for filters"})
+		add(names, Function{Rejected: class, reason: "it is not for filters"})
 	}
 	return functions
 }

@@ -16,10 +16,10 @@ import (
 var regexpAliases = map[string]string{"rlike": "regexp_like", "regexp": "regexp_like"}
 
 var regexpFunctions = []Function{
-	{Name: "regexp_like", NullIn: true, Resolve: signature(toBoolean, 0, aString, aString),
+	{Name: "regexp_like", NullIn: true, resolve: signature(toBoolean, 0, aString, aString),
 		Eval: withPattern(onlyTestsMatch,
 			func(p *pattern, a []Value) (Value, error) { return BoolOf(p.re.MatchString(a[0].S)), nil })},
-	{Name: "regexp_count", NullIn: true, Resolve: signature(toInteger, 0, aString, aString),
+	{Name: "regexp_count", NullIn: true, resolve: signature(toInteger, 0, aString, aString),
 		Eval: withPattern(usesMatchedText,
 			func(p *pattern, a []Value) (Value, error) {
 				if p.mayBeEmpty {
@@ -27,7 +27,7 @@ var regexpFunctions = []Function{
 				}
 				return integer(len(p.re.FindAllStringIndex(a[0].S, -1))), nil
 			})},
-	{Name: "regexp_instr", NullIn: true, Resolve: signature(toInteger, 1, aString, aString, anInteger),
+	{Name: "regexp_instr", NullIn: true, resolve: signature(toInteger, 1, aString, aString, anInteger),
 		Eval: withPattern(usesMatchedText,
 			func(p *pattern, a []Value) (Value, error) {
 				if len(a) > 2 {
@@ -43,7 +43,7 @@ var regexpFunctions = []Function{
 				}
 				return integer(units + 1), nil
 			})},
-	{Name: "regexp_substr", NullIn: true, Resolve: signature(toString, 0, aString, aString),
+	{Name: "regexp_substr", NullIn: true, resolve: signature(toString, 0, aString, aString),
 		Eval: withPattern(usesMatchedText,
 			func(p *pattern, a []Value) (Value, error) {
 				found := p.re.FindString(a[0].S)
@@ -52,9 +52,9 @@ var regexpFunctions = []Function{
 				}
 				return StringOf(found), nil
 			})},
-	{Name: "regexp_extract", NullIn: true, Resolve: signature(toString, 1, aString, aString, anInteger),
+	{Name: "regexp_extract", NullIn: true, resolve: signature(toString, 1, aString, aString, anInteger),
 		Eval: withPattern(usesMatchedText, extract)},
-	{Name: "regexp_replace", NullIn: true, Resolve: signature(toString, 1, aString, aString, aString, anInteger),
+	{Name: "regexp_replace", NullIn: true, resolve: signature(toString, 1, aString, aString, aString, anInteger),
 		Eval: withPattern(usesMatchedText, regexpReplace)},
 }
 

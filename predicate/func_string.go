@@ -29,24 +29,24 @@ var stringAliases = map[string]string{
 }
 
 var stringFunctions = []Function{
-	{Name: "upper", NullIn: true, Resolve: signature(toString, 0, aString), Eval: validText(upper)},
-	{Name: "lower", NullIn: true, Resolve: signature(toString, 0, aString), Eval: validText(lower)},
-	{Name: "initcap", NullIn: true, Resolve: signature(toString, 0, aString), Eval: validText(initcap)},
+	{Name: "upper", NullIn: true, resolve: signature(toString, 0, aString), Eval: validText(upper)},
+	{Name: "lower", NullIn: true, resolve: signature(toString, 0, aString), Eval: validText(lower)},
+	{Name: "initcap", NullIn: true, resolve: signature(toString, 0, aString), Eval: validText(initcap)},
 
-	{Name: "length", NullIn: true, Resolve: signature(toInteger, 0, aStringOrBinary), Eval: pure(func(a []Value) Value {
+	{Name: "length", NullIn: true, resolve: signature(toInteger, 0, aStringOrBinary), Eval: pure(func(a []Value) Value {
 		return integer(countUnits(a[0]))
 	})},
-	{Name: "octet_length", NullIn: true, Resolve: signature(toInteger, 0, aStringOrBinary),
+	{Name: "octet_length", NullIn: true, resolve: signature(toInteger, 0, aStringOrBinary),
 		Eval: pure(func(a []Value) Value {
 			return integer(len(a[0].S))
 		})},
-	{Name: "bit_length", NullIn: true, Resolve: signature(toInteger, 0, aStringOrBinary),
+	{Name: "bit_length", NullIn: true, resolve: signature(toInteger, 0, aStringOrBinary),
 		Eval: pure(func(a []Value) Value {
 			return integer(8 * len(a[0].S))
 		})},
 
 	{
-		Name: "substring", NullIn: true, Resolve: signature(asFirst, 1, aStringOrBinary, anInteger, anInteger),
+		Name: "substring", NullIn: true, resolve: signature(asFirst, 1, aStringOrBinary, anInteger, anInteger),
 		Eval: pure(func(a []Value) Value {
 			length := int64(math.MaxInt32)
 			if len(a) > 2 {
@@ -63,49 +63,49 @@ var stringFunctions = []Function{
 		},
 	},
 	{
-		Name: "left", NullIn: true, Resolve: signature(asFirst, 0, aStringOrBinary, anInteger),
+		Name: "left", NullIn: true, resolve: signature(asFirst, 0, aStringOrBinary, anInteger),
 		Eval:      pure(func(a []Value) Value { return substring(a[0], 1, a[1].I) }),
 		Monotonic: moves(NonDecreasing),
 	},
-	{Name: "right", NullIn: true, Resolve: signature(toString, 0, aString, anInteger),
+	{Name: "right", NullIn: true, resolve: signature(toString, 0, aString, anInteger),
 		Eval: pure(func(a []Value) Value {
 			if a[1].I <= 0 {
 				return StringOf("")
 			}
 			return substring(a[0], -a[1].I, math.MaxInt32)
 		})},
-	{Name: "split_part", NullIn: true, Resolve: signature(toString, 0, aString, aString, anInteger), Eval: splitPart},
-	{Name: "substring_index", NullIn: true, Resolve: signature(toString, 0, aString, aString, anInteger),
+	{Name: "split_part", NullIn: true, resolve: signature(toString, 0, aString, aString, anInteger), Eval: splitPart},
+	{Name: "substring_index", NullIn: true, resolve: signature(toString, 0, aString, aString, anInteger),
 		Eval: pure(func(a []Value) Value {
 			return StringOf(sqltext.SubstringIndex(a[0].S, a[1].S, a[2].I))
 		})},
-	{Name: "overlay", NullIn: true, Resolve: resolveOverlay, Eval: pure(overlay)},
+	{Name: "overlay", NullIn: true, resolve: resolveOverlay, Eval: pure(overlay)},
 
-	{Name: "trim", NullIn: true, Resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.Trim)},
-	{Name: "ltrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
+	{Name: "trim", NullIn: true, resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.Trim)},
+	{Name: "ltrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
 		Eval: trimSetFirst(sqltext.TrimLeft)},
-	{Name: "rtrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
+	{Name: "rtrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
 		Eval: trimSetFirst(sqltext.TrimRight)},
-	{Name: "btrim", NullIn: true, Resolve: signature(toString, 1, aString, aString),
+	{Name: "btrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			if len(a) == 2 { // unlike the other trim functions, btrim takes the string first
 				a = []Value{a[1], a[0]}
 			}
 			return trimSetFirst(sqltext.Trim)(env, a, t)
 		}},
-	{Name: "lpad", NullIn: true, Resolve: resolvePad, Eval: pad(func(s, padding string) string { return padding + s })},
-	{Name: "rpad", NullIn: true, Resolve: resolvePad, Eval: pad(func(s, padding string) string { return s + padding })},
-	{Name: "space", NullIn: true, Resolve: signature(toString, 0, anInteger),
+	{Name: "lpad", NullIn: true, resolve: resolvePad, Eval: pad(func(s, padding string) string { return padding + s })},
+	{Name: "rpad", NullIn: true, resolve: resolvePad, Eval: pad(func(s, padding string) string { return s + padding })},
+	{Name: "space", NullIn: true, resolve: signature(toString, 0, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return repeated(t, " ", a[0].I)
 		}},
-	{Name: "repeat", NullIn: true, Resolve: signature(toString, 0, aString, anInteger),
+	{Name: "repeat", NullIn: true, resolve: signature(toString, 0, aString, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return repeated(t, a[0].S, a[1].I)
 		}},
 
 	{
-		Name: "concat", NullIn: true, Resolve: resolveConcat,
+		Name: "concat", NullIn: true, resolve: resolveConcat,
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			var b strings.Builder
 			for _, v := range a {
@@ -118,7 +118,7 @@ var stringFunctions = []Function{
 			return moves(append(make([]Direction, max(len(args)-1, 0)), NonDecreasing)...)(args)
 		},
 	},
-	{Name: "concat_ws", Resolve: variadic(toString, aString, aString), Eval: pure(func(a []Value) Value {
+	{Name: "concat_ws", resolve: variadic(toString, aString, aString), Eval: pure(func(a []Value) Value {
 		if a[0].Null {
 			return NullOf(a[0].Type)
 		}
@@ -130,37 +130,37 @@ var stringFunctions = []Function{
 		}
 		return StringOf(strings.Join(parts, a[0].S))
 	})},
-	{Name: "replace", NullIn: true, Resolve: signature(toString, 1, aString, aString, aString), Eval: replace},
-	{Name: "translate", NullIn: true, Resolve: signature(toString, 0, aString, aString, aString), Eval: translate},
-	{Name: "reverse", NullIn: true, Resolve: signature(toString, 0, aString), Eval: pure(func(a []Value) Value {
+	{Name: "replace", NullIn: true, resolve: signature(toString, 1, aString, aString, aString), Eval: replace},
+	{Name: "translate", NullIn: true, resolve: signature(toString, 0, aString, aString, aString), Eval: translate},
+	{Name: "reverse", NullIn: true, resolve: signature(toString, 0, aString), Eval: pure(func(a []Value) Value {
 		return StringOf(string(sqltext.AppendReversed(nil, a[0].S)))
 	})},
-	{Name: "quote", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "quote", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
 			return "'" + strings.ReplaceAll(s, "'", `\'`) + "'", nil
 		})},
 
-	{Name: "instr", NullIn: true, Resolve: signature(toInteger, 0, aString, aString), Eval: pure(func(a []Value) Value {
+	{Name: "instr", NullIn: true, resolve: signature(toInteger, 0, aString, aString), Eval: pure(func(a []Value) Value {
 		return integer(sqltext.Chars.Position(a[0].S, a[1].S, 0))
 	})},
-	{Name: "locate", Resolve: signature(toInteger, 1, aString, aString, anInteger), Eval: pure(locate)},
-	{Name: "startswith", NullIn: true, Resolve: twoTexts, Eval: pure(func(a []Value) Value {
+	{Name: "locate", resolve: signature(toInteger, 1, aString, aString, anInteger), Eval: pure(locate)},
+	{Name: "startswith", NullIn: true, resolve: twoTexts, Eval: pure(func(a []Value) Value {
 		return BoolOf(strings.HasPrefix(a[0].S, a[1].S))
 	})},
-	{Name: "endswith", NullIn: true, Resolve: twoTexts, Eval: pure(func(a []Value) Value {
+	{Name: "endswith", NullIn: true, resolve: twoTexts, Eval: pure(func(a []Value) Value {
 		return BoolOf(strings.HasSuffix(a[0].S, a[1].S))
 	})},
-	{Name: "contains", NullIn: true, Resolve: twoTexts, Eval: pure(func(a []Value) Value {
+	{Name: "contains", NullIn: true, resolve: twoTexts, Eval: pure(func(a []Value) Value {
 		return BoolOf(strings.Contains(a[0].S, a[1].S))
 	})},
-	{Name: "find_in_set", NullIn: true, Resolve: signature(toInteger, 0, aString, aString),
+	{Name: "find_in_set", NullIn: true, resolve: signature(toInteger, 0, aString, aString),
 		Eval: pure(func(a []Value) Value {
 			if strings.Contains(a[0].S, ",") {
 				return integer(0)
 			}
 			return integer(1 + slices.Index(strings.Split(a[1].S, ","), a[0].S))
 		})},
-	{Name: "elt", Resolve: resolveElt, Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
+	{Name: "elt", resolve: resolveElt, Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 		switch n := a[0].I; {
 		case a[0].Null:
 			return NullOf(t), nil
@@ -173,27 +173,27 @@ var stringFunctions = []Function{
 		}
 	}},
 
-	{Name: "ascii", NullIn: true, Resolve: signature(toInteger, 0, aString), Eval: pure(func(a []Value) Value {
+	{Name: "ascii", NullIn: true, resolve: signature(toInteger, 0, aString), Eval: pure(func(a []Value) Value {
 		if a[0].S == "" {
 			return integer(0)
 		}
 		r, _ := utf8.DecodeRuneInString(a[0].S)
 		return integer(int(r))
 	})},
-	{Name: "chr", NullIn: true, Resolve: signature(toString, 0, aLong), Eval: pure(func(a []Value) Value {
+	{Name: "chr", NullIn: true, resolve: signature(toString, 0, aLong), Eval: pure(func(a []Value) Value {
 		if a[0].I < 0 {
 			return StringOf("")
 		}
 		return StringOf(string(rune(a[0].I & 0xFF)))
 	})},
-	{Name: "hex", NullIn: true, Resolve: signature(toString, 0, oneOf(schema.Long, schema.Binary, schema.String)),
+	{Name: "hex", NullIn: true, resolve: signature(toString, 0, oneOf(schema.Long, schema.Binary, schema.String)),
 		Eval: pure(func(a []Value) Value {
 			if a[0].Type.Kind == schema.Long {
 				return StringOf(strings.ToUpper(strconv.FormatUint(uint64(a[0].I), 16)))
 			}
 			return StringOf(strings.ToUpper(hex.EncodeToString([]byte(a[0].S))))
 		})},
-	{Name: "unhex", NullIn: true, Resolve: signature(toBinary, 0, aString), Eval: pure(func(a []Value) Value {
+	{Name: "unhex", NullIn: true, resolve: signature(toBinary, 0, aString), Eval: pure(func(a []Value) Value {
 		s := a[0].S
 		if len(s)%2 == 1 {
 			s = "0" + s
@@ -204,11 +204,11 @@ var stringFunctions = []Function{
 		}
 		return BinaryOf(string(b))
 	})},
-	{Name: "bin", NullIn: true, Resolve: signature(toString, 0, aLong), Eval: pure(func(a []Value) Value {
+	{Name: "bin", NullIn: true, resolve: signature(toString, 0, aLong), Eval: pure(func(a []Value) Value {
 		return StringOf(strconv.FormatUint(uint64(a[0].I), 2))
 	})},
-	{Name: "conv", NullIn: true, Resolve: signature(toString, 0, aString, anInteger, anInteger), Eval: conv},
-	{Name: "base64", NullIn: true, Resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
+	{Name: "conv", NullIn: true, resolve: signature(toString, 0, aString, anInteger, anInteger), Eval: conv},
+	{Name: "base64", NullIn: true, resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
 		text := base64.StdEncoding.EncodeToString([]byte(a[0].S))
 		var lines []string // the MIME format has lines of 76 characters
 		for ; len(text) > 76; text = text[76:] {
@@ -216,14 +216,14 @@ var stringFunctions = []Function{
 		}
 		return StringOf(strings.Join(append(lines, text), "\r\n"))
 	})},
-	{Name: "unbase64", NullIn: true, Resolve: signature(toBinary, 0, aString), Eval: unbase64},
-	{Name: "url_encode", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "unbase64", NullIn: true, resolve: signature(toBinary, 0, aString), Eval: unbase64},
+	{Name: "url_encode", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
 			// Java keeps * and escapes ~. Go does the opposite.
 			return strings.ReplaceAll(strings.ReplaceAll(url.QueryEscape(s), "%2A", "*"), "~", "%7E"), nil
 		})},
-	{Name: "url_decode", NullIn: true, Resolve: signature(toString, 0, aString), Eval: validText(urlDecode)},
-	{Name: "try_url_decode", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "url_decode", NullIn: true, resolve: signature(toString, 0, aString), Eval: validText(urlDecode)},
+	{Name: "try_url_decode", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			s, err := urlDecode(a[0].S)
 			if _, failed := err.(*EvalError); failed {
@@ -231,50 +231,50 @@ var stringFunctions = []Function{
 			}
 			return StringOf(s), err
 		}},
-	{Name: "is_valid_utf8", NullIn: true, Resolve: signature(toBoolean, 0, aString), Eval: pure(func(a []Value) Value {
+	{Name: "is_valid_utf8", NullIn: true, resolve: signature(toBoolean, 0, aString), Eval: pure(func(a []Value) Value {
 		return BoolOf(utf8.ValidString(a[0].S))
 	})},
-	{Name: "try_validate_utf8", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "try_validate_utf8", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: pure(func(a []Value) Value {
 			if !utf8.ValidString(a[0].S) {
 				return NullOf(a[0].Type)
 			}
 			return a[0]
 		})},
-	{Name: "validate_utf8", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "validate_utf8", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: func(_ *Env, a []Value, _ schema.Type) (Value, error) {
 			if !utf8.ValidString(a[0].S) {
 				return Value{}, &EvalError{Class: "INVALID_UTF8_STRING", Message: "the string is not valid UTF-8"}
 			}
 			return a[0], nil
 		}},
-	{Name: "make_valid_utf8", NullIn: true, Resolve: signature(toString, 0, aString),
+	{Name: "make_valid_utf8", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) { return s, nil })},
 
-	{Name: "md5", NullIn: true, Resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
+	{Name: "md5", NullIn: true, resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
 		h := md5.Sum([]byte(a[0].S))
 		return StringOf(hex.EncodeToString(h[:]))
 	})},
-	{Name: "sha1", NullIn: true, Resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
+	{Name: "sha1", NullIn: true, resolve: signature(toString, 0, aBinary), Eval: pure(func(a []Value) Value {
 		h := sha1.Sum([]byte(a[0].S))
 		return StringOf(hex.EncodeToString(h[:]))
 	})},
-	{Name: "sha2", NullIn: true, Resolve: signature(toString, 0, aBinary, anInteger), Eval: pure(sha2)},
-	{Name: "crc32", NullIn: true, Resolve: signature(toLong, 0, aBinary), Eval: pure(func(a []Value) Value {
+	{Name: "sha2", NullIn: true, resolve: signature(toString, 0, aBinary, anInteger), Eval: pure(sha2)},
+	{Name: "crc32", NullIn: true, resolve: signature(toLong, 0, aBinary), Eval: pure(func(a []Value) Value {
 		return IntOf(schema.Long, int64(crc32.ChecksumIEEE([]byte(a[0].S))))
 	})},
 	{Name: "levenshtein", NullIn: true,
-		Resolve: checked(signature(toInteger, 1, aString, aString, anInteger), func(args []Expr) error {
+		resolve: checked(signature(toInteger, 1, aString, aString, anInteger), func(args []Expr) error {
 			if len(args) > 2 && !isLiteral(args[2]) {
 				return &UnsupportedError{Reason: "a threshold that varies, where NULL is 0"}
 			}
 			return nil
 		}), Eval: levenshtein},
-	{Name: "soundex", NullIn: true, Resolve: signature(toString, 0, only(schema.String)),
+	{Name: "soundex", NullIn: true, resolve: signature(toString, 0, only(schema.String)),
 		Eval: pure(func(a []Value) Value {
 			return StringOf(soundex(a[0].S))
 		})},
-	{Name: "luhn_check", NullIn: true, Resolve: signature(toBoolean, 0, aString),
+	{Name: "luhn_check", NullIn: true, resolve: signature(toBoolean, 0, aString),
 		Eval: func(_ *Env, a []Value, _ schema.Type) (Value, error) {
 			if hasOtherDigits(a[0].S) {
 				return Value{}, &UnsupportedError{Reason: "luhn_check of digits of another script"}

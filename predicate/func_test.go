@@ -35,11 +35,11 @@ func TestLookup(t *testing.T) {
 			evaluated++
 		}
 		switch {
-		case f.Rewrite == nil && f.Eval == nil && f.Reason == "":
+		case f.Rewrite == nil && f.Eval == nil && f.reason == "":
 			t.Errorf("%s does nothing and does not say why", name)
-		case f.Eval != nil && f.Resolve == nil:
+		case f.Eval != nil && f.resolve == nil:
 			t.Errorf("%s has no types", name)
-		case f.Eval != nil && (f.Reason != "" || f.Volatile || f.Rejected != ""):
+		case f.Eval != nil && (f.reason != "" || f.volatile || f.Rejected != ""):
 			t.Errorf("%s is evaluated and is not", name)
 		}
 	}

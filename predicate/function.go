@@ -36,10 +36,10 @@ type Function struct {
 	// evaluated by Eval.
 	Rewrite func(args []Expr) (Expr, error)
 
-	// Resolve checks the bound and folded arguments. It returns the types to which they are cast, and the type of the
+	// resolve checks the bound and folded arguments. It returns the types to which they are cast, and the type of the
 	// result. It returns a [*BindError] if Spark rejects the call, and an [*UnsupportedError] if the call must become
 	// Opaque.
-	Resolve func(args []Expr) (params []schema.Type, result schema.Type, err error)
+	resolve func(args []Expr) (params []schema.Type, result schema.Type, err error)
 	// Eval computes the result. The arguments have the types that Resolve returned. An [*EvalError] is an ANSI runtime
 	// error. An [*UnsupportedError] means that Spark may return a result that this engine can't compute.
 	Eval func(env *Env, args []Value, result schema.Type) (Value, error)
@@ -63,14 +63,14 @@ type Function struct {
 	// Equality with such a result proves nothing, and calls are not folded to literals.
 	Inexact bool
 
-	// Reason is set for functions that Spark supports and this engine doesn't. It explains to users why a call becomes
+	// reason is set for functions that Spark supports and this engine doesn't. It explains to users why a call becomes
 	// Opaque. Resolve may still be set, to determine the type of the call.
-	Reason string
-	// Volatile functions depend on more than their arguments and Env, such as rand, uuid and input_file_name. They have
+	reason string
+	// volatile functions depend on more than their arguments and Env, such as rand, uuid and input_file_name. They have
 	// a Reason.
-	Volatile bool
-	// Present means that the result is never NULL.
-	Present bool
+	volatile bool
+	// present means that the result is never NULL.
+	present bool
 	// Rejected is the error class for functions that a WHERE clause can't use: aggregates, generators and window
 	// functions. Binding fails with this class.
 	Rejected string

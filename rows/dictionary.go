@@ -72,7 +72,7 @@ func splitRead(read *predicate.Predicate) conditions {
 
 // filterByDictionaries removes rows for which a condition is not TRUE. It reports whether all other rows are known to
 // match.
-func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection) (bool, error) {
+func (s *scan) filterByDictionaries(ctx context.Context, rows *datacolumn.Selection) (bool, error) {
 	o := datacolumn.GroupOptions{Allocator: s.o.Allocator, UseIndex: rows.Count() < rows.Len, Codes: true}
 	all := s.conditions()
 	decided := all.complete
@@ -90,7 +90,9 @@ func (s *scan) filterByDictionaries(ctx context.Context, rows *Selection) (bool,
 }
 
 // apply removes the rows for which a condition is not TRUE. If it can't, it removes none and returns false.
-func (s *scan) apply(ctx context.Context, c *condition, rows *Selection, o datacolumn.GroupOptions) (bool, error) {
+func (s *scan) apply(
+	ctx context.Context, c *condition, rows *datacolumn.Selection, o datacolumn.GroupOptions,
+) (bool, error) {
 	most := max(rows.Count(), datacolumn.BatchRows) // beyond that, evaluating the rows is less work
 	if len(c.columns) > 1 {
 		if c.tooMany.Load() || rows.Count() < datacolumn.BatchRows {
@@ -188,7 +190,7 @@ func setOf(matches []byte) *codeset.Set {
 }
 
 // keepCodes removes the rows whose combination doesn't match.
-func keepCodes(ctx context.Context, all *dictionaries, matches *codeset.Set, rows *Selection) error {
+func keepCodes(ctx context.Context, all *dictionaries, matches *codeset.Set, rows *datacolumn.Selection) error {
 	mask := datacolumn.Mask{Set: rows.Rows}
 	var others, matching datacolumn.RowSet
 	for rest := (datacolumn.Run{To: rows.Len}); ctx.Err() == nil; {

@@ -15,26 +15,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
-// A Selection is a set of rows of one row group.
-type Selection struct {
-	Group int
-	First int64    // position of the row group's first row in the file
-	Len   int64    // number of rows in the row group
-	Rows  []uint64 // bitmap of the rows, LSB first
-}
-
-// Count returns the number of selected rows.
-func (s *Selection) Count() int64 { return datacolumn.RowSet(s.Rows).Count() }
-
-// all returns where the row group is in the file.
-func (s *Selection) all() datacolumn.Run { return datacolumn.Run{From: s.First, To: s.First + s.Len} }
-
 // A Search finds exactly the rows of a file that match, row group by row group. It is safe for concurrent use.
 //
 //	Matcher.Search ──► Candidates, by statistics ──► Columns, to read ahead ──► Filter, by values
 type Search struct {
 	// Candidates has the row groups in which live rows may match, each with these rows.
-	Candidates []*Selection
+	Candidates []*datacolumn.Selection
 	Groups     int // number of row groups in the file
 
 	s *scan
@@ -74,8 +60,8 @@ func (x *Search) open() (err error) {
 		return err
 	}
 	for _, g := range groups {
-		rows := &Selection{Group: g.Number, First: g.First, Len: s.parquet.GroupRows(g.Number)}
-		set := s.file.mask().In(rows.all(), nil)
+		rows := &datacolumn.Selection{Group: g.Number, First: g.First, Len: s.parquet.GroupRows(g.Number)}
+		set := s.file.mask().In(rows.All(), nil)
 		set.Keep(g.Runs)
 		rows.Rows = set
 		x.Candidates = append(x.Candidates, rows)
@@ -83,21 +69,21 @@ func (x *Search) open() (err error) {
 	return nil
 }
 
-// An UnsureError reports a row for which this engine can't evaluate the predicate.
-type UnsureError struct {
+// An unsureError reports a row for which this engine can't evaluate the predicate.
+type unsureError struct {
 	Row    int64  // physical position in the file, from 0
 	Reason string // what can't be evaluated
 }
 
-func (e *UnsureError) Error() string {
+func (e *unsureError) Error() string {
 	return fmt.Sprintf("it is unknown whether row %d matches: %s", e.Row, e.Reason)
 }
 
 // Filter removes the rows for which the predicate is not TRUE from a selection. A row that can't be decided is an
-// [*UnsureError]. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
+// [*unsureError]. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
 //
 // If the pages turn out to differ from their index, Filter searches the whole row group of one of the Candidates.
-func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderAt) error {
+func (x *Search) Filter(ctx context.Context, rows *datacolumn.Selection, fetched io.ReaderAt) error {
 	s := x.s.newScan(x.s.file)
 	defer s.putBuffers()
 	s.parquet, s.columns = x.s.parquet, x.s.columns
@@ -110,7 +96,7 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 	d := s.decoder(datacolumn.Mask{Set: rows.Rows, First: rows.First})
 	d.Restart = func(datacolumn.GroupRuns) {
 		if slices.Contains(x.Candidates, rows) { // the wrong index has chosen these rows, and may have missed some
-			copy(rows.Rows, s.file.mask().In(rows.all(), nil))
+			copy(rows.Rows, s.file.mask().In(rows.All(), nil))
 		}
 	}
 	if err := leaf.Guard(func() error { return s.filter(ctx, rows, d) }); err != nil {
@@ -120,14 +106,14 @@ func (x *Search) Filter(ctx context.Context, rows *Selection, fetched io.ReaderA
 }
 
 // filter evaluates the whole predicate for each row, unless the dictionaries decide.
-func (s *scan) filter(ctx context.Context, rows *Selection, d *datacolumn.Decoder) error {
+func (s *scan) filter(ctx context.Context, rows *datacolumn.Selection, d *datacolumn.Decoder) error {
 	switch decided, err := s.filterByDictionaries(ctx, rows); {
 	case errors.Is(err, leaf.ErrIndex):
 		d.NoIndex = true
 	case decided || err != nil:
 		return err
 	}
-	return d.Decode(ctx, datacolumn.WholeGroup(rows.Group, rows.all()), func(b *datacolumn.Batch) error {
+	return d.Decode(ctx, datacolumn.WholeGroup(rows.Group, rows.All()), func(b *datacolumn.Batch) error {
 		others := b.Wanted()
 		if err := s.removeMatches(s.blockOf(b), others); err != nil {
 			return err
@@ -155,7 +141,7 @@ func (s *scan) removeMatchesBy(facts *colstats.Batch, b *block, set datacolumn.R
 		case err != nil:
 			return fmt.Errorf("row %d: %w", b.position(), err)
 		case match == maybe:
-			return &UnsureError{Row: b.position(), Reason: s.whyUnsure()}
+			return &unsureError{Row: b.position(), Reason: s.whyUnsure()}
 		case match == yes:
 			bitset.Set(o.yes, b.Index)
 		}

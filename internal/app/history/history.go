@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
 )
 
@@ -90,8 +91,8 @@ type Report struct {
 // A Shared is a commit that has several transactions, or that decided offers of other processes.
 type Shared struct {
 	Version int64
-	TxnIDs  []string                // of its members; [Find] finds each
-	Offers  *conflict.SharedVersion // nil for a group of one process
+	TxnIDs  []string          // of its members; [Find] finds each
+	Offers  *offerfile.Record // nil for a group of one process
 }
 
 // Commits is how many commits were looked at.

@@ -12,9 +12,9 @@ import (
 // Their bitmap takes 125 KB for a million rows, which a thousand waiting scans can't afford. So only a row group with a
 // lease has one. The runs bridge short gaps, so a new bitmap may have rows again that don't match the predicate.
 type candidates struct {
-	*rows.Selection // Rows is nil unless they are expanded
-	runs            datacolumn.Runs
-	count           int64 // of the rows in the last bitmap
+	*datacolumn.Selection // Rows is nil unless they are expanded
+	runs                  datacolumn.Runs
+	count                 int64 // of the rows in the last bitmap
 }
 
 // freeBitmaps saves a row group that doesn't have to wait a second allocation, which a lookup would notice.

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
-	"github.com/deltaskip/deltaskip/rows"
 )
 
 const (
@@ -224,7 +223,7 @@ func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
 }
 
 // filter fetches the pages of a plan, and removes the rows that don't match.
-func (t *task) filter(plan *datacolumn.Plan, selected *rows.Selection) error {
+func (t *task) filter(plan *datacolumn.Plan, selected *datacolumn.Selection) error {
 	if err := t.fetch(plan); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 )
 
 // historyFlags are the flags of deltaskip history.
@@ -308,7 +309,7 @@ type HistoryJSON struct {
 type sharedJSON struct {
 	Version int64    `json:"version"`
 	Members []string `json:"members"`
-	*conflict.SharedVersion
+	*offerfile.Record
 }
 
 func newHistoryJSON(r *history.Report) HistoryJSON {
@@ -428,7 +429,7 @@ func printShared(w *bufio.Writer, shared []history.Shared) {
 		if more := len(s.TxnIDs) - len(ids); more > 0 {
 			ids = append(ids, fmt.Sprintf("and %d more", more))
 		}
-		offers := cmp.Or(s.Offers, &conflict.SharedVersion{})
+		offers := cmp.Or(s.Offers, &offerfile.Record{})
 		t.AppendRow(pretty.Row{
 			s.Version, base.OnOneLine(offers.Collector), len(s.TxnIDs), len(offers.Refused), strings.Join(ids, "\n"),
 		})
