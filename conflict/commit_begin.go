@@ -32,12 +32,15 @@ func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
 	ctx, explain := c.track(ctx)
 	defer explain(&err)
 	newest := c.tail.newestState()
+	usable := newest != nil && c.isNewest(newest)
 	// Once is enough, unless other goroutines meanwhile commit on versions that the committer doesn't know.
-	for try := 0; newest == nil && try < 3 || try == 0 && !c.isNewest(newest); try++ {
+	const maxRefreshes = 3
+	for try := 0; !usable && try < maxRefreshes; try++ {
 		if err := c.Refresh(ctx); err != nil {
 			return nil, err
 		}
 		newest = c.tail.newestState()
+		usable = newest != nil // the refresh has seen the end of the log
 	}
 	if newest == nil {
 		return nil, fmt.Errorf("conflict: the newest commit is invalid: %w", deltalog.ErrCorrupt)
@@ -86,7 +89,7 @@ func (c *Committer) Refresh(ctx context.Context) (err error) {
 func (c *Committer) Start(newest *deltalog.Head) {
 	c.checker.name.Note("", newest.Metadata)
 	if known := c.Head(); known == nil || known.Version < newest.Version {
-		c.noteGap(newest)
+		c.noteGap(newest) // an unread version may have announced a pause
 	}
 	c.tail.resumeAt(newest)
 	c.hazards.Begin(newest.Version, newest.Metadata, newest.Timestamp())

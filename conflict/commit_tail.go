@@ -494,7 +494,8 @@ func (t *tail) newestCommit() (*deltalog.Head, history) {
 	return newest, history{table: t.table, restarts: t.restarts}
 }
 
-// latestState returns the newest state that was ever known, or nil. It is for display: commits don't rely on it.
+// latestState returns the newest state that was ever known, or nil. Unlike newestState, it outlasts the
+// versions that the tail forgets. So it shows whether a version is news, but the log may have contradicted it since.
 func (t *tail) latestState() *deltalog.Head {
 	t.mu.Lock()
 	defer t.mu.Unlock()
