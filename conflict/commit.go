@@ -49,7 +49,7 @@ type Committer struct {
 	// notifying is held while moved is called, so that commits arrive in order. It is not a mutex, because moved calls
 	// the program, which may wait for anything.
 	notifying    *semaphore.Weighted
-	toldRestarts int // how many of the tail's restarts the owner knows; protected by telling
+	toldRestarts int // how many of the tail's restarts the owner knows; protected by notifying
 	batches      batchLookups
 	confirmer    *confirmer
 

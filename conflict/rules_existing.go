@@ -205,11 +205,14 @@ func (t *candidate) keepRowIDs(ctx context.Context, w writer) error {
 	allHaveIDs := t.txn.Metadata.Enabled(propRowTracking)
 	for file, add := range t.read.adds.all {
 		r := t.read.removes.get(file)
+		// A remove or a mere update shows that the file exists. It has ids if all files do, or if its remove has one.
+		removedWithIDs := r != nil && (allHaveIDs || r.BaseRowID != nil)
+		updatedWithIDs := allHaveIDs && t.updatesOnly(add)
 		switch {
-		case add.BaseRowID != nil && add.DefaultRowCommitVersion != nil:
+		case add.BaseRowID != nil && add.DefaultRowCommitVersion != nil: // the caller has copied them
 		case r != nil && r.BaseRowID != nil && r.DefaultRowCommitVersion != nil:
 			put(&known, file, &action.Add{BaseRowID: r.BaseRowID, DefaultRowCommitVersion: r.DefaultRowCommitVersion})
-		case r != nil && (allHaveIDs || r.BaseRowID != nil), allHaveIDs && t.updatesOnly(add):
+		case removedWithIDs, updatedWithIDs: // only the log has them, and new ones would change the ids of its rows
 			put(&unknown, file, true)
 			rejection = &TransactionError{Path: add.Path, Action: add.Name(), Feature: "rowTracking",
 				Reason: "the file is added again without its row ids: copy BaseRowID and DefaultRowCommitVersion " +
