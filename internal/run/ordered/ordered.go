@@ -23,60 +23,16 @@ func Map[In, Out any](
 	ctx context.Context, workers int, source func(context.Context) iter.Seq2[In, error],
 	f func(context.Context, In) (Out, error), drop func(Out),
 ) iter.Seq2[Out, error] {
-	type result struct {
-		out Out
-		err error
-	}
-	apply := func(ctx context.Context, in In) (r result) {
-		defer host.Recover(&r.err)
-		r.out, r.err = f(ctx, in)
-		return r
-	}
 	return func(yield func(Out, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
-		var running sync.WaitGroup
-		window := make(chan chan result, workers) // results in order; the capacity limits the items in progress
-		next := func() chan<- result {
-			r := make(chan result, 1)
-			window <- r // the window is emptied even if the loop over the results ends early
-			return r
+		m := &mapping[In, Out]{
+			f:      f,
+			window: make(chan chan result[Out], workers),
+			crew:   crew{vacant: workers, tasks: make(chan func())},
 		}
-		running.Go(func() {
-			defer close(window)
-			crew := crew{running: &running, vacant: workers, tasks: make(chan func())}
-			defer close(crew.tasks)
-			failure := errExited
-			defer func() {
-				if failure != nil {
-					next() <- result{err: failure}
-				}
-			}()
-			defer host.Recover(&failure)
-			for in, err := range source(ctx) {
-				r := next()
-				if err != nil {
-					r <- result{err: err}
-					break
-				}
-				crew.do(func() {
-					r <- apply(ctx, in)
-				})
-				if ctx.Err() != nil {
-					break
-				}
-			}
-			failure = nil
-		})
-		defer func() {
-			cancel()
-			for r := range window {
-				if late := <-r; drop != nil && late.err == nil {
-					drop(late.out)
-				}
-			}
-			running.Wait()
-		}()
-		for r := range window {
+		m.crew.running.Go(func() { m.feed(ctx, source) })
+		defer m.stop(cancel, drop)
+		for r := range m.window {
 			got := <-r
 			if !yield(got.out, got.err) || got.err != nil {
 				return
@@ -87,6 +43,70 @@ func Map[In, Out any](
 			yield(none, err)
 		}
 	}
+}
+
+// A mapping is the state of one loop over the results of [Map].
+type mapping[In, Out any] struct {
+	f      func(context.Context, In) (Out, error)
+	window chan chan result[Out] // results in order; the capacity limits the items in progress
+	crew   crew
+}
+
+type result[Out any] struct {
+	out Out
+	err error
+}
+
+// feed is the goroutine of the source. However the source ends, feed closes the window after its last result.
+func (m *mapping[In, Out]) feed(ctx context.Context, source func(context.Context) iter.Seq2[In, error]) {
+	failure := errExited // remains if the source never returns
+	defer func() {
+		if failure != nil {
+			m.next() <- result[Out]{err: failure}
+		}
+		close(m.crew.tasks)
+		close(m.window)
+	}()
+	failure = host.Try(func() { m.startAll(ctx, source(ctx)) })
+}
+
+// startAll gives the items to the crew, until one is an error or ctx ends.
+func (m *mapping[In, Out]) startAll(ctx context.Context, items iter.Seq2[In, error]) {
+	for in, err := range items {
+		r := m.next()
+		if err != nil {
+			r <- result[Out]{err: err}
+			return
+		}
+		m.crew.do(func() { r <- m.apply(ctx, in) })
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// next waits for room in the window, and returns the place of the next result. If the loop ends early, stop makes room.
+func (m *mapping[In, Out]) next() chan<- result[Out] {
+	r := make(chan result[Out], 1)
+	m.window <- r
+	return r
+}
+
+func (m *mapping[In, Out]) apply(ctx context.Context, in In) (r result[Out]) {
+	defer host.Recover(&r.err)
+	r.out, r.err = m.f(ctx, in)
+	return r
+}
+
+// stop cancels the work, drops the remaining results, and waits for all goroutines.
+func (m *mapping[In, Out]) stop(cancel context.CancelFunc, drop func(Out)) {
+	cancel()
+	for r := range m.window {
+		if late := <-r; drop != nil && late.err == nil {
+			drop(late.out)
+		}
+	}
+	m.crew.running.Wait()
 }
 
 // FirstAlone is like [Map], but takes no second item until the caller asks for the second result. Callers that only
@@ -123,7 +143,7 @@ func FirstAlone[In, Out any](
 
 // A crew runs tasks in a limited number of goroutines. It reuses them, because a new one has to grow its stack again.
 type crew struct {
-	running *sync.WaitGroup
+	running sync.WaitGroup
 	vacant  int         // goroutines that may still be started
 	tasks   chan func() // closing it ends the goroutines
 }
