@@ -22,7 +22,7 @@ func (p *Builder) variant(c *Column, s []byte, i int) (int, *Fault) {
 	}
 	v, err := b.Build()
 	if err != nil {
-		return i, Faultf("%v", err)
+		return i, variantFault(err)
 	}
 	c.Children[0].AppendBytes(v.Bytes())
 	c.Children[1].AppendBytes(v.Metadata().Bytes())
@@ -30,54 +30,77 @@ func (p *Builder) variant(c *Column, s []byte, i int) (int, *Fault) {
 	return i, nil
 }
 
-func (p *Builder) variantValue(b *variant.Builder, s []byte, i int) (end int, f *Fault) {
-	var err error
-	first, start := jsonscan.At(s, i), b.Offset()
+// variantValue appends the JSON value at s[i] to a variant, and returns where it ends.
+func (p *Builder) variantValue(b *variant.Builder, s []byte, i int) (int, *Fault) {
+	first := jsonscan.At(s, i)
 	switch first {
 	case '{':
-		var fields []variant.FieldEntry
-		if end, f = p.each(s, i, func(i int) (int, *Fault) {
-			key, i, f := p.key(s, i)
-			if f != nil {
-				return i, f
-			}
-			fields = append(fields, b.NextField(start, string(key)))
-			return p.variantValue(b, s, jsonscan.Space(s, i))
-		}); f == nil {
-			err = b.FinishObject(start, fields)
-		}
+		return p.variantObject(b, s, i)
 	case '[':
-		var offsets []int
-		if end, f = p.each(s, i, func(i int) (int, *Fault) {
-			offsets = append(offsets, b.NextElement(start))
-			return p.variantValue(b, s, i)
-		}); f == nil {
-			err = b.FinishArray(start, offsets)
-		}
+		return p.variantArray(b, s, i)
 	case '"':
-		var text []byte
-		if text, end, f = p.string(s, i); f == nil {
-			err = b.AppendString(View(text))
+		text, end, f := p.string(s, i)
+		if f != nil {
+			return end, f
 		}
-	default:
-		switch end = skipValue(s, i); {
-		case end < 0:
-			f = syntaxFault(s, ^end)
-		case first == 'n':
-			err = b.AppendNull()
-		case first == 't' || first == 'f':
-			err = b.AppendBool(first == 't')
-		default:
-			f, err = appendVariantNumber(b, s[i:end])
+		return end, variantFault(b.AppendString(View(text)))
+	}
+	end := skipValue(s, i)
+	switch {
+	case end < 0:
+		return end, syntaxFault(s, ^end)
+	case first == 'n':
+		return end, variantFault(b.AppendNull())
+	case first == 't' || first == 'f':
+		return end, variantFault(b.AppendBool(first == 't'))
+	}
+	return end, appendVariantNumber(b, s[i:end])
+}
+
+func (p *Builder) variantObject(b *variant.Builder, s []byte, i int) (int, *Fault) {
+	start := b.Offset()
+	var fields []variant.FieldEntry
+	field := func(i int) (int, *Fault) {
+		key, i, f := p.key(s, i)
+		if f != nil {
+			return i, f
 		}
+		fields = append(fields, b.NextField(start, string(key)))
+		return p.variantValue(b, s, jsonscan.Space(s, i))
 	}
-	if err != nil {
-		f = Faultf("%v", err)
+	end, f := p.each(s, i, field)
+	if f != nil {
+		return end, f
 	}
-	if f == nil && (first == '{' || first == '[') {
-		f = p.checkMoved(b.Offset() - start)
+	if err := b.FinishObject(start, fields); err != nil {
+		return end, variantFault(err)
 	}
-	return end, f
+	return end, p.checkMoved(b.Offset() - start)
+}
+
+func (p *Builder) variantArray(b *variant.Builder, s []byte, i int) (int, *Fault) {
+	start := b.Offset()
+	var offsets []int
+	element := func(i int) (int, *Fault) {
+		offsets = append(offsets, b.NextElement(start))
+		return p.variantValue(b, s, i)
+	}
+	end, f := p.each(s, i, element)
+	if f != nil {
+		return end, f
+	}
+	if err := b.FinishArray(start, offsets); err != nil {
+		return end, variantFault(err)
+	}
+	return end, p.checkMoved(b.Offset() - start)
+}
+
+// variantFault returns the fault for an error of Arrow's builder, or nil if there is none.
+func variantFault(err error) *Fault {
+	if err == nil {
+		return nil
+	}
+	return Faultf("%v", err)
 }
 
 // checkMoved bounds the time for a variant. Arrow moves the contents of each object and array to put a header before
@@ -93,25 +116,25 @@ func (p *Builder) checkMoved(bytes int) *Fault {
 }
 
 // appendVariantNumber chooses the type as Spark's parse_json does: an integer, a decimal, or else a double.
-func appendVariantNumber(b *variant.Builder, text []byte) (*Fault, error) {
+func appendVariantNumber(b *variant.Builder, text []byte) *Fault {
 	n, ok := ParseNumber(text)
 	if ok && n.plain && n.fraction <= maxDigits {
 		if v, ok := n.Int64(0); ok && n.fraction == 0 {
-			return nil, b.AppendInt(v)
+			return variantFault(b.AppendInt(v))
 		}
 		switch v, ok := n.Scaled(n.fraction, maxDigits); {
 		case !ok:
 		case n.fraction <= 9 && v.FitsInPrecision(9):
-			return nil, b.AppendDecimal4(uint8(n.fraction), decimal.Decimal32(v.LowBits()))
+			return variantFault(b.AppendDecimal4(uint8(n.fraction), decimal.Decimal32(v.LowBits())))
 		case n.fraction <= 18 && v.FitsInPrecision(18):
-			return nil, b.AppendDecimal8(uint8(n.fraction), decimal.Decimal64(v.LowBits()))
+			return variantFault(b.AppendDecimal8(uint8(n.fraction), decimal.Decimal64(v.LowBits())))
 		default:
-			return nil, b.AppendDecimal16(uint8(n.fraction), v)
+			return variantFault(b.AppendDecimal16(uint8(n.fraction), v))
 		}
 	}
 	double := Column{Type: schema.Type{Kind: schema.Double}, Width: 8}
 	if f := double.AppendNumber(text); f != nil {
-		return f, nil
+		return f
 	}
-	return nil, b.AppendFloat64(arrow.GetData[float64](double.Data)[0])
+	return variantFault(b.AppendFloat64(arrow.GetData[float64](double.Data)[0]))
 }
