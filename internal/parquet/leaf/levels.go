@@ -69,7 +69,11 @@ func (h *hybrid) levels(dst []uint8) error {
 // shortRuns decodes runs whose header is one byte, and stops before the ends of both slices. It returns the number of
 // levels, and their size in src.
 func shortRuns(dst []uint8, src []byte, width uint) (n, size int) {
-	const longest = 64 // more than the levels of such a run, unless it is bit-packed
+	const (
+		longest      = 64          // more than the levels of such a run, unless it is bit-packed
+		leastWritten = 3 * 8       // covers most runs, so the processor can predict the end of the loop
+		wordOffsets  = longest - 8 // as a mask, it changes no offset of a word, but saves the bounds check
+	)
 	masks := &levelMasks[width%8]
 	for n+longest < len(dst) && size+1 < len(src) {
 		header := int(src[size])
@@ -79,9 +83,9 @@ func shortRuns(dst []uint8, src []byte, width uint) (n, size int) {
 		}
 		if header&1 == 0 { // the next run overwrites the excess
 			eight := uint64(src[size+1]) * eachByte
-			to := (*[64]uint8)(dst[n : n+64])
-			for i := 0; i < max(count, 24); i += 8 {
-				binary.LittleEndian.PutUint64(to[i&56:], eight)
+			to := (*[longest]uint8)(dst[n : n+longest])
+			for i := 0; i < max(count, leastWritten); i += 8 {
+				binary.LittleEndian.PutUint64(to[i&wordOffsets:], eight)
 			}
 			n += count
 			size += 2
