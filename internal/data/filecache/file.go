@@ -84,27 +84,45 @@ func (s store) openTail(ctx context.Context, name, keptAs string) (f logstore.Fi
 	if s.maxSize(name) == 0 {
 		return s.openWithTail(ctx, name, TailBytes)
 	}
-	if e, ok := s.cache.get(keptAs, entryKey).(logstore.Entry); ok && s.cache.get(keptAs, tailKey) == nil {
+	e, ok := s.cache.get(keptAs, entryKey).(logstore.Entry)
+	if ok && s.cache.get(keptAs, tailKey) == nil { // the tail was read once, and has been dropped
 		f, err = logstore.Reopen(ctx, s.Store, e)
 		return f, nil, err
 	}
-	value, err := s.cache.load(ctx, keptAs, tailKey, func() (_ any, _ int64, err error) {
-		if f, end, err = s.readTail(ctx, name, TailBytes); err != nil || end == nil {
+	return s.shareTail(ctx, name, keptAs)
+}
+
+// shareTail opens a data file whose tail is to be kept. Concurrent readers share the request for the tail.
+func (s store) shareTail(ctx context.Context, name, keptAs string) (logstore.File, []byte, error) {
+	var opened logstore.File // by that request, if this reader has made it. Only the tail can be shared
+	request := func() (any, int64, error) {
+		f, end, err := s.readTail(ctx, name, TailBytes)
+		opened = f
+		if err != nil || end == nil {
 			return nil, 0, err
 		}
 		if int64(len(end)) < f.Size() {
 			s.cache.put(keptAs, entryKey, f.Entry(), 0)
 		}
 		return tail{f.Entry(), end}, int64(cap(end)), nil
-	})
-	if err != nil || f != nil {
-		return f, end, err
 	}
-	t := value.(tail)
+	value, err := s.cache.load(ctx, keptAs, tailKey, request)
+	if err != nil {
+		return nil, nil, err
+	}
+	t, _ := value.(tail) // empty if this reader's request has brought none
+	if opened != nil {
+		return opened, t.data, nil
+	}
+	return s.reopen(ctx, t)
+}
+
+// reopen opens a data file whose tail is known. It returns no tail if the file is in memory as a whole.
+func (s store) reopen(ctx context.Context, t tail) (logstore.File, []byte, error) {
 	if int64(len(t.data)) == t.entry.Size {
 		return logstore.NewFile(ctx, t.entry, t.data), nil, nil
 	}
-	f, err = logstore.Reopen(ctx, s.Store, t.entry)
+	f, err := logstore.Reopen(ctx, s.Store, t.entry)
 	return f, t.data, err
 }
 
