@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -201,12 +202,8 @@ func (tx *Tx) merged(ctx context.Context, r *request) (e overlay.Edit, counts Re
 	}
 	m := &merge{view: tx.snapshot.View, mem: overlay.Memory}
 	defer m.release()
-	if err := m.findKeyColumns(r); err != nil {
-		return e, counts, err
-	}
-	m.keys = keys.NewSet(m.keyColumns, int(r.batch.NumRows()))
-	one := &member{request: r, merge: m}
-	if err := one.admit(); err != nil {
+	one, err := m.admitAlone(r)
+	if err != nil {
 		return e, counts, err
 	}
 	chosen, err := overlay.ByKeys(m.keyColumns, one.keys)
@@ -223,11 +220,21 @@ func (tx *Tx) merged(ctx context.Context, r *request) (e overlay.Edit, counts Re
 	if e, err = m.edit(chosen, old, &tx.room); err != nil {
 		return e, counts, err
 	}
-	c := m.outcome.counts[len(m.members)-1]
+	c := m.outcome.counts[slices.Index(m.members, one)]
 	return e, Result{RowsDeleted: c.deleted, RowsInserted: c.inserted, RowsUpdated: c.updated}, nil
 }
 
-// playOn computes the outcome of one member on rows in memory. The first steps of the merge are these rows.
+// admitAlone gives a new merge the keys of its only request, and returns the request as a member for playOn.
+func (m *merge) admitAlone(r *request) (*member, error) {
+	if err := m.findKeyColumns(r); err != nil {
+		return nil, err
+	}
+	m.keys = keys.NewSet(m.keyColumns, int(r.batch.NumRows()))
+	one := &member{request: r, merge: m}
+	return one, one.admit()
+}
+
+// playOn computes the outcome of one member on rows in memory. These rows become a member before it.
 func (m *merge) playOn(old []*overlay.Row, one *member) error {
 	if len(old) > 0 {
 		batch, err := overlay.Batch(m.view.Files.ArrowSchema(), old, overlay.Memory)
@@ -251,12 +258,35 @@ func (m *merge) playOn(old []*overlay.Row, one *member) error {
 	return err
 }
 
+// oldRowOf returns the row in memory that a step of playOn stands for, or nil if the step belongs to the request.
+func (m *merge) oldRowOf(step int32, old []*overlay.Row) *overlay.Row {
+	s := m.steps[step]
+	if m.members[s.member].kind != existingRows {
+		return nil
+	}
+	return old[s.row]
+}
+
+// oldRowReplacedBy returns the row in memory whose place a step takes, directly or through earlier steps, or nil.
+func (m *merge) oldRowReplacedBy(step int32, old []*overlay.Row) *overlay.Row {
+	for s := step; s != noStep; s = m.outcome.replaced[s].step {
+		if row := m.oldRowOf(s, old); row != nil {
+			return row
+		}
+	}
+	return nil
+}
+
 // edit returns the outcome of playOn as an edit.
 func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (e overlay.Edit, err error) {
 	var staying []*overlay.Row
-	list := m.outcome.newRows
-	for ; len(list) > 0 && int(list[0].step) < len(old); list = list[1:] {
-		staying = append(staying, old[list[0].step])
+	var written []newRow // by the request
+	for _, r := range m.outcome.newRows {
+		if row := m.oldRowOf(r.step, old); row != nil {
+			staying = append(staying, row)
+		} else {
+			written = append(written, r)
+		}
 	}
 	if e.Removes, err = chosen.WithoutKeysOf(staying); err != nil {
 		return e, err
@@ -267,10 +297,10 @@ func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (
 	if len(e.Old)+len(staying) != len(old) { // a key has several rows, and only some of them stay
 		return e, errNeedsFiles
 	}
-	if len(list) == 0 {
+	if len(written) == 0 {
 		return e, nil
 	}
-	batch, err := m.take(m.outcome, list)
+	batch, err := m.take(m.outcome, written)
 	if err != nil {
 		return e, err
 	}
@@ -278,13 +308,9 @@ func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (
 	if e.New, err = keepRows(batch, room); err != nil {
 		return e, err
 	}
-	for i, r := range list {
-		s := r.step
-		for s != noStep && int(s) >= len(old) {
-			s = m.outcome.replaced[s].step
-		}
-		if s != noStep {
-			e.New[i].Origin = old[s].Origin
+	for i, r := range written {
+		if row := m.oldRowReplacedBy(r.step, old); row != nil {
+			e.New[i].Origin = row.Origin
 		}
 	}
 	return e, nil
