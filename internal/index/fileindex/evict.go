@@ -11,7 +11,7 @@ func (x *Index) touch() {
 	x.addHandle.Touch()
 }
 
-// evictAdds frees whole adds, in the order of [generation.shrink], and then what a follower has kept.
+// evictAdds frees whole adds, in the order of [generation.shrink], and then ends the lease of a listing.
 func (x *Index) evictAdds(bytes int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -64,8 +64,8 @@ type answer struct {
 	scanned  bool // it took a pass over the checkpoint or the overflow
 }
 
-// A pinned is a query on one view of a generation. Later commits don't change the view (invariant 5).
-type pinned struct {
+// A pinnedQuery is a query on one view of a generation. Later commits don't change the view (invariant 5).
+type pinnedQuery struct {
 	g       *generation
 	view    *view
 	number  int64 // among the selections of the generation

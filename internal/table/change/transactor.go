@@ -96,7 +96,7 @@ func (s *Transactor) begin(ctx context.Context, poll bool) (*View, error) {
 			}
 			s.pollTook.Store(int64(time.Since(began)))
 		}
-		txn, _, err = c.BeginChange(ctx)
+		txn, _, err = c.BeginChangeFor(ctx, nil)
 		return err
 	})
 	if err != nil {

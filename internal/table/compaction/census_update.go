@@ -136,7 +136,7 @@ func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
 		return
 	}
 	key := partition.key
-	if !u.policy.belongs(u, key, &f) {
+	if !u.policy.belongs(key, &f, u.getsAll) {
 		return
 	}
 	if p := s.partitions[key]; u.policy.hasEnough(p, &f) {

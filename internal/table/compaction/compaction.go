@@ -61,14 +61,14 @@ func workersIn(memory int64) int {
 
 // A compactor plans, merges and commits. [Run] and [Auto] decide when it does that, and its policy chooses the files.
 type compactor struct {
-	// Its creator sets these:
+	// The compactor's creator sets these:
 	table        *live.Table
 	place        *budget.Place // may be nil
 	owner        owner
 	choosePolicy func(c *compactor, clusterBy [][]string) policy // calledPolicy or automaticPolicy
 	fixedMemory  bool                                            // the user has chosen o.MemoryBytes
 
-	// Whatever the policy, it keeps to these files:
+	// Whatever the policy, the compactor keeps to these files:
 	part     *part
 	kind     planKind
 	taken    map[uint64]bool // like made, for the files that another compactor of the process is merging
@@ -115,7 +115,7 @@ type owner interface {
 	beside(heavy *compactor) *compactor
 }
 
-// setbacks are what has gone wrong so far, and changes a compactor's next steps.
+// setbacks record the failures that affect a compactor's later steps.
 type setbacks struct {
 	overtaken bool        // see compactAlone
 	recounted bool        // see errMiscounted

@@ -25,8 +25,8 @@ type policy interface {
 	// hasEnough reports whether a census can do without a file that counts, because the other files of its partition
 	// show that no plan will choose it. p may be nil.
 	hasEnough(p *partition, f *file) bool
-	// belongs reports whether a file is the job of the current part.
-	belongs(u *update, partition string, f *file) bool
+	// belongs reports whether a file is the job of the current part. getsAll says that the census sees all files.
+	belongs(partition string, f *file, getsAll bool) bool
 
 	// groups returns the groups to merge in a partition.
 	groups(p *partition) []*group
@@ -67,7 +67,7 @@ func automaticPolicy(c *compactor, _ [][]string) policy {
 type called struct{ *compactor }
 
 // belongs leaves out the files that others have added during the call, or it might never end.
-func (c called) belongs(_ *update, partition string, f *file) bool {
+func (c called) belongs(partition string, f *file, _ bool) bool {
 	return c.part.has(partition, f) && (!c.part.isLater(f) || c.made[f.Path])
 }
 
@@ -79,8 +79,8 @@ func (called) isAutomatic() bool                { return false }
 type automatic struct{ *compactor }
 
 // belongs takes new files in any part, because they would pile up.
-func (a automatic) belongs(u *update, partition string, f *file) bool {
-	return !u.getsAll || a.part.isLater(f) || a.part.has(partition, f)
+func (a automatic) belongs(partition string, f *file, getsAll bool) bool {
+	return !getsAll || a.part.isLater(f) || a.part.has(partition, f)
 }
 
 func (automatic) rounds() int       { return 1 } // the next poll goes on
@@ -108,7 +108,7 @@ func (k packing) groups(p *partition) []*group {
 	if len(files) == 0 || !k.part.leavesRest(p.key) {
 		return k.split(files)
 	}
-	// The last group of a divided partition goes to the next part. So a call has the groups that it would have in one.
+	// The last group of a divided partition goes to the next part. So a call forms the same groups without parts.
 	slices.SortFunc(files, byPosition)
 	groups, rest := k.fillGroups(files)
 	if len(rest) == len(files) { // each part has a file, so that the job ends

@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/errtext"
-	"github.com/deltaskip/deltaskip/params"
 )
 
 // A Call is one call of a user. It knows which version the work began on, and whether that version is current: the
@@ -89,12 +88,6 @@ func (c *Call) Begin(ctx context.Context) (*conflict.Transaction, error) {
 	}
 	c.BeginAt(txn.ReadVersion, txn.Metadata)
 	return txn, nil
-}
-
-// BeginChange is [State.BeginChange]. An error may be about the version, such as a column that it lacks. So the
-// work has to have begun before, with no predicate.
-func (c *Call) BeginChange(ctx context.Context, reads ...conflict.Read) (*conflict.Transaction, []params.File, error) {
-	return c.BeginChangeFor(ctx, nil, reads...)
 }
 
 // BeginAt records that the work is about a version that the table has just named as its newest.

@@ -31,7 +31,7 @@ type Need struct {
 }
 
 // MayBeTrimmed reports whether an add may lack statistics that the log has. It is true for each trimmed add, because
-// trimming it again changes nothing. It is also true if the log has no more than that, which only costs a selection.
+// trimming it again changes nothing. It is also true if the log has only the number of rows, which costs a selection.
 func MayBeTrimmed(f params.File) bool { return f.Stats == onlyRows(f.Stats) }
 
 // A PartVisitor is like a [fileindex.PartVisitor].
@@ -159,7 +159,8 @@ func PartitionKey(values map[string]*string) string {
 	return string(key)
 }
 
-// BeginChangeFor is like [Call.BeginChange] for a caller with a need, which may be nil.
+// BeginChangeFor is [State.BeginChange] for a caller with a need, which may be nil. An error may be about the version,
+// such as a column that it lacks. So the work has to have begun before, with no predicate.
 func (c *Call) BeginChangeFor(
 	ctx context.Context, need *Need, reads ...conflict.Read,
 ) (*conflict.Transaction, []params.File, error) {
