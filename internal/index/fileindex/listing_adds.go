@@ -63,7 +63,7 @@ func newNamed(cursor Cursor, files []Ref) *named {
 func (n *named) hasPath(path string) bool { return n.paths[PathHash(path)] }
 
 // find implements [finder].
-func (n *named) find(ctx context.Context, p pinned) (_ answer, err error) {
+func (n *named) find(ctx context.Context, p pinnedQuery) (_ answer, err error) {
 	s := &selection{version: p.version, inSegments: n.inSegments}
 	if p.g.stored != nil {
 		if s.files, err = n.inCheckpoint(ctx, p.g); err != nil {

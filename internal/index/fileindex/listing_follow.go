@@ -56,7 +56,7 @@ func (f *following) tellSnapshot(ctx context.Context, s *deltalog.Snapshot) erro
 }
 
 // find implements [finder]. Its answer has no files, because the follower has got them.
-func (f *following) find(ctx context.Context, p pinned) (answer, error) {
+func (f *following) find(ctx context.Context, p pinnedQuery) (answer, error) {
 	err := f.advance(ctx, p.g, p.view, p.version)
 	return answer{scanned: p.overflows()}, err
 }

@@ -65,7 +65,7 @@ type query struct {
 // A finder answers one kind of query: [byProgram] and [named] return files, and a [following] tells a follower of them.
 // With an error, only the field scanned of its answer is valid.
 type finder interface {
-	find(context.Context, pinned) (answer, error)
+	find(context.Context, pinnedQuery) (answer, error)
 }
 
 // programQuery asks for the files that a program keeps, if they are at most maxFiles.

@@ -80,15 +80,15 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 	if q.Number < v.oldest || q.Number > v.head.Version || m == nil || m.ID != q.TableID {
 		return answer{}, errVersion
 	}
-	return q.finder.find(ctx, pinned{g: g, view: v, number: g.selections.Add(1), version: q.Number, program: q.program})
+	return q.finder.find(ctx, pinnedQuery{g: g, view: v, number: g.selections.Add(1), version: q.Number, program: q.program})
 }
 
 // overflows reports whether the view has no room for some commits up to the version.
-func (p pinned) overflows() bool { return p.version > p.view.held() }
+func (p pinnedQuery) overflows() bool { return p.version > p.view.held() }
 
 // finish takes a selection that has the files of the checkpoint through the commits. scanned says whether finding these
 // files took a pass.
-func (p pinned) finish(ctx context.Context, s *selection, scanned bool) (answer, error) {
+func (p pinnedQuery) finish(ctx context.Context, s *selection, scanned bool) (answer, error) {
 	a := answer{scanned: scanned}
 	if err := s.advance(ctx, p.g.recent, p.view); err != nil {
 		return a, err
@@ -110,7 +110,7 @@ type byProgram struct {
 	maxStored int // like maxFiles, for the files of the checkpoint
 }
 
-func (b byProgram) find(ctx context.Context, p pinned) (_ answer, err error) {
+func (b byProgram) find(ctx context.Context, p pinnedQuery) (_ answer, err error) {
 	s := &selection{number: p.number, version: p.version, program: p.program, inSegments: survivorsOf}
 	streamed := false
 	if p.g.stored != nil {
