@@ -94,7 +94,7 @@ func (t *Table) alter(ctx context.Context, operation func(*definition.Draft) err
 }
 
 // errBeginAgain means that an attempt has committed a preparation, and wants a transaction on the version after it.
-var errBeginAgain = errors.New("deltaskip: the table changed")
+var errBeginAgain = errors.New("the table changed")
 
 // alterAndCheck commits an operation on the newest version. check gets the transaction before each commit.
 func (t *Table) alterAndCheck(

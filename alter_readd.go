@@ -3,6 +3,7 @@ package deltaskip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
@@ -54,7 +54,7 @@ func preparationError(err error) error {
 	if !ok {
 		return err
 	}
-	return errtext.Errorf("deltaskip: the alteration is unfinished, so repeat it: preparing it in version %d: %w",
+	return fmt.Errorf("the alteration is unfinished, so repeat it: preparing it in version %d: %w",
 		unknown.Version, unknown.Unwrap())
 }
 
@@ -158,7 +158,7 @@ func (r *readding) catchUp(ctx context.Context) error {
 		return err
 	}
 	if err := r.noteChanges(ctx, r.txn.ReadVersion+1, next.ReadVersion); err != nil {
-		return errtext.Errorf("deltaskip: reading the commits after version %d: %w", r.txn.ReadVersion, err)
+		return fmt.Errorf("reading the commits after version %d: %w", r.txn.ReadVersion, err)
 	}
 	r.txn = *next
 	return nil

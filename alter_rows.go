@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -52,7 +51,7 @@ const maxCheckedFiles = 64
 func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql string) error {
 	violation, err := t.bindViolation(txn, sql)
 	if err != nil {
-		return errtext.Errorf("deltaskip: %w: constraint %s: %w", ErrInvalidDefinition, name, err)
+		return fmt.Errorf("%w: constraint %s: %w", ErrInvalidDefinition, name, err)
 	}
 	o := t.o.Commit
 	matcher, err := rows.Compile([]*predicate.Predicate{violation},
@@ -62,7 +61,7 @@ func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql
 	}
 	files, err := t.filesOnce(ctx, txn)
 	if err != nil {
-		return errtext.Errorf("deltaskip: checking constraint %s: %w", name, err)
+		return fmt.Errorf("checking constraint %s: %w", name, err)
 	}
 	work := t.live.Cache.Work()
 	gate := budget.NewGate(min(4*runtime.GOMAXPROCS(0), maxCheckedFiles), work.Spare())
@@ -79,12 +78,12 @@ func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql
 	for _, f := range files {
 		leave, err := gate.Enter(ctx, datacolumn.DecodingBytes(f.Add, columns)+min(f.Size, ahead))
 		if err != nil {
-			return cmp.Or(g.Wait(), errtext.Errorf("deltaskip: checking constraint %s: %w", name, err))
+			return cmp.Or(g.Wait(), fmt.Errorf("checking constraint %s: %w", name, err))
 		}
 		g.Go(func() error {
 			defer leave()
 			if err := t.checkRows(ctx, f.Add, matcher); err != nil {
-				return errtext.Errorf("deltaskip: constraint %s, which is %s: file %s: %w", name, sql, f.Add.Path, err)
+				return fmt.Errorf("constraint %s, which is %s: file %s: %w", name, sql, f.Add.Path, err)
 			}
 			return nil
 		})
@@ -151,12 +150,12 @@ func (t *Table) prepareRowTracking(ctx context.Context, txn *Transaction) error 
 	}
 	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
 	if err != nil {
-		return errtext.Errorf("deltaskip: turning on row tracking: %w", err)
+		return fmt.Errorf("turning on row tracking: %w", err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	unnumbered, err := countUnnumbered(ctx, s)
 	if err != nil {
-		return errtext.Errorf("deltaskip: turning on row tracking: %w", err)
+		return fmt.Errorf("turning on row tracking: %w", err)
 	}
 	switch {
 	case !slices.Contains(txn.Protocol.WriterFeatures, "rowTracking"):
@@ -208,7 +207,7 @@ func (t *Table) numberFiles(ctx context.Context, txn *Transaction, s *deltalog.S
 	unnumbered := func(yield func(*Add, error) bool) {
 		for add, err := range s.Adds(ctx) {
 			if err != nil {
-				yield(nil, errtext.Errorf("deltaskip: turning on row tracking: %w", err))
+				yield(nil, fmt.Errorf("turning on row tracking: %w", err))
 				return
 			}
 			if add.BaseRowID == nil && !yield(add, nil) {

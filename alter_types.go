@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/rewrite"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -57,7 +56,7 @@ func (t *Table) ChangeType(ctx context.Context, column string, to arrow.DataType
 	when := definition.NeverRewrite
 	switch {
 	case o.Using != "" && !o.Rewrite:
-		return Committed{}, fmt.Errorf("deltaskip: %w: column %s: %w, because an expression changes the values",
+		return Committed{}, fmt.Errorf("%w: column %s: %w, because an expression changes the values",
 			ErrInvalidDefinition, column, ErrNeedsRewrite)
 	case o.Using != "":
 		when = definition.AlwaysRewrite
@@ -77,7 +76,7 @@ func (t *Table) ChangeType(ctx context.Context, column string, to arrow.DataType
 // All rows are written again, as by [Table.ChangeType]. In the change data feed they are deleted and inserted.
 func (t *Table) AddColumnWith(ctx context.Context, column arrow.Field, sql string) (Committed, error) {
 	if strings.TrimSpace(sql) == "" {
-		return Committed{}, fmt.Errorf("deltaskip: %w: column %s: the expression for its value is empty",
+		return Committed{}, fmt.Errorf("%w: column %s: the expression for its value is empty",
 			ErrInvalidDefinition, column.Name)
 	}
 	return t.alterRows(ctx, nil, func(d *definition.Draft) (rewrite.Change, error) {
@@ -89,7 +88,7 @@ func (t *Table) AddColumnWith(ctx context.Context, column arrow.Field, sql strin
 		case err != nil || len(added) == 0:
 			return rewrite.Change{}, err
 		case len(added) > 1:
-			return rewrite.Change{}, fmt.Errorf("deltaskip: %w: column %s has %d new fields: add one at a time",
+			return rewrite.Change{}, fmt.Errorf("%w: column %s has %d new fields: add one at a time",
 				ErrInvalidDefinition, column.Name, len(added))
 		default:
 			return rewrite.Change{Path: added[0], Using: sql, IsNew: true}, nil
@@ -157,7 +156,7 @@ func (t *Table) commitTypes(ctx context.Context, txn *Transaction) (Committed, e
 	}
 	s, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &txn.ReadVersion, LowMemory: true})
 	if err != nil {
-		return Committed{}, errtext.Errorf("deltaskip: widening column %s: %w", column, err)
+		return Committed{}, fmt.Errorf("widening column %s: %w", column, err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	r := t.newReadding(txn, s, func(step *Transaction) {

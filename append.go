@@ -3,6 +3,7 @@ package deltaskip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/delta/nesting"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -63,7 +63,7 @@ func Create(
 		}
 	}
 	if err != nil {
-		return nil, errtext.Errorf("deltaskip: creating the table: %w", err)
+		return nil, fmt.Errorf("creating the table: %w", err)
 	}
 	if err := definition.Check(head.Metadata, s, d); err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (t *Table) AppendStream(
 func checkBatches(batches []arrow.RecordBatch) error {
 	for i, batch := range batches {
 		if err := datafile.CheckBatch(batch); err != nil {
-			return errtext.Errorf("deltaskip: record batch %d: %w", i, err)
+			return fmt.Errorf("record batch %d: %w", i, err)
 		}
 	}
 	return nil

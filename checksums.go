@@ -3,13 +3,13 @@ package deltaskip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
@@ -58,7 +58,7 @@ func (t *Table) writeChecksum(ctx context.Context, version int64) error {
 		err = t.writeUnlessDropped(ctx, head)
 	}
 	if err != nil {
-		err = errtext.Errorf("deltaskip: the checksum file of version %d: %w", version, err)
+		err = fmt.Errorf("the checksum file of version %d: %w", version, err)
 	}
 	return t.sums.refused.Filter(err, t.state.Now())
 }

@@ -80,7 +80,7 @@ func sameSource(a, b *collected) bool {
 }
 
 func notAppended(ctx context.Context) error {
-	return fmt.Errorf("deltaskip: the rows were not appended: %w", ctx.Err())
+	return fmt.Errorf("the rows were not appended: %w", ctx.Err())
 }
 
 // Append appends rows together with those of other callers, and returns when they are committed. Rows that can't be
@@ -192,7 +192,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit
-		err = fmt.Errorf("deltaskip: committing rows of several callers: %w: %w", ErrOutcomeUnknown, panicked)
+		err = fmt.Errorf("committing rows of several callers: %w: %w", ErrOutcomeUnknown, panicked)
 	}
 	if len(staying) > 1 && err != nil && !errors.Is(err, ErrOutcomeUnknown) && ctx.Err() != nil {
 		return c.commit(group) // without the callers that have left

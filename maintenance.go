@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/internal/table/compaction"
@@ -80,7 +79,7 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 		return err
 	})
 	if errors.Is(err, budget.ErrNoPlace) {
-		t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d was still %v: "+
+		t.state.Report(fmt.Errorf("%w: the checkpoint of version %d was still %v: "+
 			"run `deltaskip checkpoint`", ErrUnfinished, version, budget.ErrNoPlace))
 	}
 	return u.refused.Filter(err, t.state.Now())
@@ -91,7 +90,7 @@ func (t *Table) maintain(ctx context.Context, version int64) error {
 func (t *Table) cleanUp(ctx context.Context, _ int64) error {
 	err := t.deleteExpired(ctx)
 	if err != nil && ctx.Err() != nil {
-		t.state.Report(fmt.Errorf("deltaskip: %w: expired files are left: run `deltaskip clean`", ErrUnfinished))
+		t.state.Report(fmt.Errorf("%w: expired files are left: run `deltaskip clean`", ErrUnfinished))
 	}
 	u := &t.upkeep
 	untilClose := host.WithValuesOf(u.closing, ctx) // Close doesn't wait for advice
@@ -130,7 +129,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 		t.reportDropped(version)
 		return false, nil
 	case err != nil:
-		return false, errtext.Errorf("deltaskip: the checkpoint of version %d: %w", version, err)
+		return false, fmt.Errorf("the checkpoint of version %d: %w", version, err)
 	}
 	if done.Corrected {
 		t.state.ForgetFiles()
@@ -152,7 +151,7 @@ func (t *Table) reportDropped(version int64) {
 	if !upkeep.IsV2(t.Head().Metadata) {
 		remedy += ", and " + upkeep.AdviceV2
 	}
-	t.state.Report(fmt.Errorf("deltaskip: %w: the checkpoint of version %d needs more than the minute that Close "+
+	t.state.Report(fmt.Errorf("%w: the checkpoint of version %d needs more than the minute that Close "+
 		"allows, so readers have more commits to read: %s", ErrUnfinished, version, remedy))
 }
 
@@ -212,7 +211,7 @@ func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64)
 	return func(ctx context.Context, version int64) error {
 		err := t.autoCompact(ctx, auto, version)
 		if err != nil && ctx.Err() != nil {
-			t.state.Report(fmt.Errorf("deltaskip: %w: small files are left: run `deltaskip compact`", ErrUnfinished))
+			t.state.Report(fmt.Errorf("%w: small files are left: run `deltaskip compact`", ErrUnfinished))
 		}
 		return err
 	}
@@ -222,7 +221,7 @@ func (t *Table) compactAfter(auto *compaction.Auto) func(context.Context, int64)
 func (t *Table) autoCompact(ctx context.Context, auto *compaction.Auto, version int64) error {
 	if t.upkeep.staleHead.Swap(false) {
 		if err := t.state.Refresh(ctx); err != nil {
-			return errtext.Errorf("compacting the table: %w", err)
+			return fmt.Errorf("compacting the table: %w", err)
 		}
 		if !compaction.Automatic(t.Head().Metadata) {
 			return nil
@@ -268,7 +267,7 @@ func (t *Table) Compact(ctx context.Context, o CompactOptions) (_ CompactResult,
 // closed is left to the next writer.
 func (t *Table) publish(ctx context.Context, _ int64) error {
 	if _, err := t.arbiter.Publish(ctx); err != nil {
-		return errtext.Errorf("deltaskip: publishing the commits that the catalog has accepted: %w", err)
+		return fmt.Errorf("publishing the commits that the catalog has accepted: %w", err)
 	}
 	return nil
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -73,14 +72,14 @@ func (t *Table) Restore(ctx context.Context, o RestoreOptions) (_ RestoreResult,
 	defer t.beginReading(Query{Version: o.Version, Time: o.Time}).End()
 	then, err := t.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, Time: o.Time, LowMemory: true})
 	if err != nil {
-		return RestoreResult{}, errtext.Errorf("deltaskip: the version to restore: %w", err)
+		return RestoreResult{}, fmt.Errorf("the version to restore: %w", err)
 	}
 	defer then.Close()
 	r := &restoration{t: t, o: o, then: then, found: map[action.Key]bool{}}
 	var outdated error
 	err = t.onNewest(ctx, func(ctx context.Context, txn *Transaction) error {
 		if o.IfNewest != nil && *o.IfNewest != txn.ReadVersion {
-			outdated = fmt.Errorf("deltaskip: not restored: %w: the newest version is %d, not %d",
+			outdated = fmt.Errorf("not restored: %w: the newest version is %d, not %d",
 				ErrConflict, txn.ReadVersion, *o.IfNewest)
 			return nil
 		}
@@ -123,7 +122,7 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 		err = fmt.Errorf("%w: it would remove rows, and table property %s is true", ErrTransaction, property.AppendOnly)
 	}
 	if err != nil {
-		return errtext.Errorf("deltaskip: restoring version %d: %w", r.then.Version, err)
+		return fmt.Errorf("restoring version %d: %w", r.then.Version, err)
 	}
 	if len(txn.Actions) == 0 {
 		return nil

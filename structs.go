@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
@@ -75,7 +74,7 @@ func AddColumnsFor[T any](ctx context.Context, t *Table) (Committed, error) {
 		}
 		none, err := records.BatchFor[T](nil, existing)
 		if err != nil {
-			return errtext.Errorf("deltaskip: %w: %w", ErrInvalidDefinition, err)
+			return fmt.Errorf("%w: %w", ErrInvalidDefinition, err)
 		}
 		defer none.Release()
 		return d.AddColumns(none.Schema().Fields()...)
@@ -107,7 +106,7 @@ func checkTwinsIn(existing, given []arrow.Field) error {
 			return govalue.AreTwins(old.Name, f.Name) && find(existing, f.Name) < 0
 		})
 		if twin >= 0 {
-			return fmt.Errorf("deltaskip: %w: the table has the column %s, and Go structs would use the new column %s "+
+			return fmt.Errorf("%w: the table has the column %s, and Go structs would use the new column %s "+
 				"instead: call AddColumnsFor, or pass both columns to have both",
 				ErrInvalidDefinition, old.Name, given[twin].Name)
 		}

@@ -25,7 +25,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	s := "action: "
+	s := ""
 	if e.Line > 0 {
 		s += fmt.Sprintf("line %d, ", e.Line)
 	}

@@ -79,7 +79,7 @@ func All(r io.Reader, maxBytes int) iter.Seq2[Action, error] {
 			if err == nil {
 				a, err = text.Parse()
 			} else if errors.Is(err, ErrLimit) {
-				err = fmt.Errorf("action: line %d: %w", text.Line, err)
+				err = fmt.Errorf("line %d: %w", text.Line, err)
 			}
 			if errors.Is(err, ErrEmpty) {
 				continue

@@ -134,11 +134,11 @@ func CheckInside(uri []byte) error {
 // returns an error that matches [ErrOutside] if the path is absolute, is a URI with a scheme, or leaves the table root.
 func FileName(uri string) (string, error) {
 	if hasScheme(uri) {
-		return "", fmt.Errorf("action: path %q is absolute: %w", uri, ErrOutside)
+		return "", fmt.Errorf("path %q is absolute: %w", uri, ErrOutside)
 	}
 	name := path.Clean(CanonicalPath(uri))
 	if !fs.ValidPath(name) || name == "." || strings.IndexByte(name, 0) >= 0 {
-		return "", fmt.Errorf("action: path %q: %w", uri, ErrOutside)
+		return "", fmt.Errorf("path %q: %w", uri, ErrOutside)
 	}
 	return name, nil
 }

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"iter"
 	"path"
@@ -113,7 +112,7 @@ func Open(ctx context.Context, store logstore.Store, names []string, o Options) 
 		c.forgetTop(err)
 	}
 	if !detach() {
-		err = fmt.Errorf("checkpoint: %w", ctx.Err())
+		err = ctx.Err()
 	}
 	if err != nil {
 		c.Close() // err explains more than an error from Close
@@ -305,7 +304,7 @@ func (c *Checkpoint) Close() error {
 	return errors.Join(errs...)
 }
 
-var errClosed = errors.New("checkpoint: the checkpoint or its snapshot is closed: call Close after the last read")
+var errClosed = errors.New("the checkpoint or its snapshot is closed: call Close after the last read")
 
 // whileOpen yields the results of a read until the checkpoint is closed, and then errClosed. That error also replaces
 // those of the closed files, which may look like damage, or like a cancellation by the caller.
@@ -436,7 +435,7 @@ func (c *Checkpoint) eachGroup(
 	for g, err := range stopping(groups, stop) {
 		more := false
 		if caller.Err() != nil {
-			err = fmt.Errorf("checkpoint: %w", caller.Err())
+			err = caller.Err()
 		}
 		if err == nil {
 			more, err = visit(ctx, g)
@@ -502,7 +501,7 @@ func (c *Checkpoint) groupRows(
 	for row, polled := int64(0), int64(0); row < rows; row++ {
 		if row >= polled {
 			if ctx.Err() != nil {
-				return false, fmt.Errorf("checkpoint: %w", ctx.Err())
+				return false, ctx.Err()
 			}
 			g.advanceStreams()
 			polled = row + 1<<12

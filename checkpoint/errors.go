@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 var (
@@ -28,7 +27,6 @@ type Error struct {
 
 func (e *Error) Error() string {
 	var b strings.Builder
-	b.WriteString("checkpoint: ")
 	b.WriteString(e.File)
 	if e.RowGroup >= 0 {
 		fmt.Fprintf(&b, ", row group %d", e.RowGroup)
@@ -37,7 +35,7 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, ", column %s", e.Column)
 	}
 	b.WriteString(": ")
-	b.WriteString(errtext.Cause(e.Err))
+	fmt.Fprint(&b, e.Err)
 	return b.String()
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 
@@ -95,7 +94,7 @@ func (c *Checkpoint) fetchAll(ctx context.Context, all []storedadds.Selection, a
 		err := c.fetchAdds(ctx, groups, mode, as)
 		switch {
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf("checkpoint: %w", ctx.Err())
+			return nil, ctx.Err()
 		case err == nil:
 			mode.withStruct = true // only adds without a text of statistics are left
 		case !mode.withoutIndex && mayBeWrongIndex(err):

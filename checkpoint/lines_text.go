@@ -85,7 +85,7 @@ func (t *textFile) lines(ctx context.Context, kinds []string, seen Seen, yield f
 	var line logline.Line
 	for i, a := range t.actions {
 		if i%(1<<12) == 0 && ctx.Err() != nil {
-			yield(nil, fmt.Errorf("checkpoint: %w", ctx.Err()))
+			yield(nil, ctx.Err())
 			return false
 		}
 		if !slices.Contains(kinds, kindNames[a.kind]) {

@@ -77,7 +77,7 @@ func (n Name) String() string {
 // files shows that a part is missing, so the table would seem to have fewer files.
 func checkComplete(names []string) error {
 	if len(names) == 0 {
-		return errors.New("checkpoint: no file is named: pass the checkpoint's file, or all of its parts")
+		return errors.New("no file is named: pass the checkpoint's file, or all of its parts")
 	}
 	first, _ := ParseName(path.Base(names[0]))
 	if first.Parts == 0 && len(names) == 1 { // a single file may have any name

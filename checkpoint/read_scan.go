@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 	"sync/atomic"
@@ -179,7 +178,7 @@ func (c *Checkpoint) Batches(ctx context.Context, s Scan) iter.Seq2[*colstats.Ba
 		for p, err := range stopping(c.run(ctx, &s, pieces), stop) {
 			if err != nil {
 				if caller.Err() != nil {
-					err = fmt.Errorf("checkpoint: %w", caller.Err())
+					err = caller.Err()
 				}
 				yield(nil, err)
 				return

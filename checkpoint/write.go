@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/sidecars"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -133,10 +132,10 @@ func WriteConfirmed(
 	}
 	w.confirm = confirm
 	if err := w.write(ctx); err != nil {
-		return nil, fmt.Errorf("checkpoint: writing version %d: %w", s.Version, err)
+		return nil, fmt.Errorf("writing version %d: %w", s.Version, err)
 	}
 	if err := w.writeHint(ctx); err != nil {
-		return &w.last, errtext.Errorf("checkpoint: %w", err)
+		return &w.last, err
 	}
 	return &w.last, nil
 }
@@ -172,20 +171,20 @@ const defaultRemoveGroupRows = 128 << 10
 
 func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) {
 	if s.Protocol == nil || s.Metadata == nil || s.Table == nil {
-		return nil, errors.New("checkpoint: a state without protocol, metadata or table")
+		return nil, errors.New("a state without protocol, metadata or table")
 	}
 	if o.V2 && !allowsV2(s.Protocol) {
-		return nil, errors.New("checkpoint: the table does not have the feature v2Checkpoint")
+		return nil, errors.New("the table does not have the feature v2Checkpoint")
 	}
 	if o.Parts < 0 || o.Parts > 1 && o.V2 {
-		return nil, fmt.Errorf("checkpoint: %d parts: only a classic checkpoint has some", o.Parts)
+		return nil, fmt.Errorf("%d parts: only a classic checkpoint has some", o.Parts)
 	}
 	if o.Parts > 1 && allowsV2(s.Protocol) {
 		return nil,
-			errors.New("checkpoint: a table with the feature v2Checkpoint must not have checkpoints in parts: set V2")
+			errors.New("a table with the feature v2Checkpoint must not have checkpoints in parts: set V2")
 	}
 	if o.Parts > 1 && o.IfAbsent {
-		return nil, errors.New("checkpoint: IfAbsent with several parts")
+		return nil, errors.New("IfAbsent with several parts")
 	}
 	if o.NewID == nil {
 		o.NewID = uuid.NewString
@@ -219,7 +218,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 	w.columns = newColumns(w.s, o)
 	var err error
 	if w.format, err = w.columns.format(w.s, o); err != nil {
-		return nil, fmt.Errorf("checkpoint: %w", err)
+		return nil, err
 	}
 	return w, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoLines is returned by [Batch.Lines] and [ReadAdds] if [Options.Lines] was not set.
-var ErrNoLines = errors.New("colstats: the batch was made without Options.Lines")
+var ErrNoLines = errors.New("the batch was made without Options.Lines")
 
 // Lines returns the whole adds in the given rows, which must ascend, as lines of JSON. The caller may keep the lines.
 // It requires [Options.Lines]. For rows of several batches, [ReadAdds] is faster.
@@ -68,7 +68,7 @@ func (s AddSource) Select(rows []int) Selection {
 	previous := -1
 	for _, row := range rows {
 		if row <= previous || row >= n {
-			return Selection{err: fmt.Errorf("colstats: row %d is out of order, or not in a batch of %d", row, n)}
+			return Selection{err: fmt.Errorf("row %d is out of order, or not in a batch of %d", row, n)}
 		}
 		previous = row
 	}

@@ -251,10 +251,10 @@ func (l *Layout) places(of *Layout) []int {
 // check returns an error for a layout for which no batch can be made.
 func (l *Layout) check() error {
 	if l == nil {
-		return errors.New("colstats: the layout is nil: pass the Layout of a program")
+		return errors.New("the layout is nil: pass the Layout of a program")
 	}
 	if i := slices.IndexFunc(l.Demands, func(d Demand) bool { return d.Column == nil }); i >= 0 {
-		return fmt.Errorf("colstats: demand %d of the layout has no column: pass the Layout of a program", i)
+		return fmt.Errorf("demand %d of the layout has no column: pass the Layout of a program", i)
 	}
 	return nil
 }

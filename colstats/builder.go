@@ -15,7 +15,7 @@ import (
 )
 
 // ErrFull is returned by a Builder that holds MaxBatchLen files. Flush it first.
-var ErrFull = errors.New("colstats: batch is full")
+var ErrFull = errors.New("batch is full")
 
 // A File is a decoded add action.
 type File struct {
@@ -132,7 +132,7 @@ func (b *Builder) commit(path []byte, own bool) {
 // Append adds one file. The error is ErrFull, or reports a path longer than any store allows.
 func (b *Builder) Append(f *File) error {
 	if len(f.Path) > action.MaxPathBytes {
-		return fmt.Errorf("colstats: a path of %d bytes is too long", len(f.Path))
+		return fmt.Errorf("a path of %d bytes is too long", len(f.Path))
 	}
 	if err := b.begin(); err != nil {
 		return err

@@ -212,10 +212,10 @@ func (raw *Raw) check(layout *Layout) error {
 		return err
 	}
 	if raw.Len < 0 || raw.Len > MaxBatchLen {
-		return fmt.Errorf("colstats: a batch of %d files", raw.Len)
+		return fmt.Errorf("a batch of %d files", raw.Len)
 	}
 	if len(raw.Demands) != len(layout.Demands) {
-		return fmt.Errorf("colstats: leaves of %d columns for %d demands", len(raw.Demands), len(layout.Demands))
+		return fmt.Errorf("leaves of %d columns for %d demands", len(raw.Demands), len(layout.Demands))
 	}
 	count := func(a arrow.Array) arrow.Array {
 		if a != nil && a.Len() == 1 {
@@ -230,7 +230,7 @@ func (raw *Raw) check(layout *Layout) error {
 	}
 	for _, a := range arrays {
 		if a != nil && a.Len() != raw.Len {
-			return fmt.Errorf("colstats: a leaf of %d rows in a batch of %d files", a.Len(), raw.Len)
+			return fmt.Errorf("a leaf of %d rows in a batch of %d files", a.Len(), raw.Len)
 		}
 	}
 	texts := []arrow.Array{raw.Path}
@@ -239,7 +239,7 @@ func (raw *Raw) check(layout *Layout) error {
 	}
 	for _, a := range texts {
 		if a != nil && !isText(a.DataType()) {
-			return fmt.Errorf("colstats: paths or partition values of type %s", a.DataType())
+			return fmt.Errorf("paths or partition values of type %s", a.DataType())
 		}
 	}
 	return nil

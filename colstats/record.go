@@ -45,7 +45,7 @@ import (
 func BatchesFromRecord(layout *Layout, record arrow.RecordBatch, o Options) iter.Seq2[*Batch, error] {
 	return func(yield func(*Batch, error) bool) {
 		if layout == nil || record == nil {
-			yield(nil, errors.New("colstats: BatchesFromRecord needs a layout and a record, not nil"))
+			yield(nil, errors.New("BatchesFromRecord needs a layout and a record, not nil"))
 			return
 		}
 		if err := layout.check(); err != nil {
@@ -90,7 +90,7 @@ func (r *recordReader) batch(layout *Layout, plan *recordPlan, o Options) (b *Ba
 			a.Release()
 		}
 		if v := recover(); v != nil { // Arrow panics if an array's buffers don't fit its type and length
-			err = fmt.Errorf("colstats: the record has an invalid array in or after row %d: %v", r.from, v)
+			err = fmt.Errorf("the record has an invalid array in or after row %d: %v", r.from, v)
 		}
 	}()
 	raw := &Raw{

@@ -31,7 +31,7 @@ func headlessFacts(c *schema.Column, values arrow.Array) (*Facts, error) {
 		return f, nil
 	}
 	if !arrow.TypeEqual(values.DataType(), want) {
-		return nil, fmt.Errorf("colstats: values of type %s for the %s column %s", values.DataType(), c.Type, c)
+		return nil, fmt.Errorf("values of type %s for the %s column %s", values.DataType(), c.Type, c)
 	}
 	f.Lower = values
 	f.Upper = values
@@ -66,15 +66,15 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 		return nil, err
 	}
 	if len(upper) < len(values) || slices.Contains(values, nil) {
-		return nil, errors.New("colstats: each demand of the layout needs an array of values, and an element of upper")
+		return nil, errors.New("each demand of the layout needs an array of values, and an element of upper")
 	}
 	if len(values) != len(layout.Demands) || n < 0 || n > MaxBatchLen {
-		return nil, fmt.Errorf("colstats: %d rows of %d columns for %d demands", n, len(values), len(layout.Demands))
+		return nil, fmt.Errorf("%d rows of %d columns for %d demands", n, len(values), len(layout.Demands))
 	}
 	facts := make([]Facts, len(values))
 	for i, v := range values {
 		if v.Len() != n {
-			return nil, fmt.Errorf("colstats: %d values in a batch of %d rows", v.Len(), n)
+			return nil, fmt.Errorf("%d values in a batch of %d rows", v.Len(), n)
 		}
 		f, err := headlessFacts(layout.Demands[i].Column, v)
 		if err != nil {
@@ -82,7 +82,7 @@ func BatchBetween(layout *Layout, n int, values, upper []arrow.Array) (*Batch, e
 		}
 		if upper[i] != nil && f.Upper != nil {
 			if upper[i].Len() != n || !arrow.TypeEqual(upper[i].DataType(), v.DataType()) {
-				return nil, fmt.Errorf("colstats: upper bounds of column %s are not like the lower ones", f.Column)
+				return nil, fmt.Errorf("upper bounds of column %s are not like the lower ones", f.Column)
 			}
 			f.Upper = upper[i]
 		}

@@ -39,10 +39,10 @@ func NewZoneMap(batches []*Batch, mem memory.Allocator) (*Zones, error) {
 	var zones []zone
 	for i, b := range batches {
 		if b == nil {
-			return nil, fmt.Errorf("colstats: batch %d is nil", i)
+			return nil, fmt.Errorf("batch %d is nil", i)
 		}
 		if b.layout != batches[0].layout {
-			return nil, fmt.Errorf("colstats: batch %d has another layout than the first", i)
+			return nil, fmt.Errorf("batch %d has another layout than the first", i)
 		}
 		for from := 0; from < b.n; from += ZoneLen {
 			zones = append(zones, zone{b, from, min(from+ZoneLen, b.n)})

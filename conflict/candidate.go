@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A candidate is a transaction in the form in which it would be committed next: rebased over the winners checked so
@@ -282,7 +281,7 @@ func (t *candidate) pack() error {
 	files, descriptors, err :=
 		deletionvector.Pack(vectors, deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(t.metadata)})
 	if err != nil {
-		return errtext.Errorf("conflict: %w", err)
+		return err
 	}
 	t.rewrite(func(a action.Action) action.Action {
 		a2, ok := a.(*action.Add)

@@ -109,7 +109,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 		t.next = w.Version
 	}
 	if w.Version > t.next {
-		return fmt.Errorf("conflict: version %d is missing from the log: the next winner is version %d",
+		return fmt.Errorf("version %d is missing from the log: the next winner is version %d",
 			t.next, w.Version)
 	}
 	byRows := &rowCheck{c: c, t: t, w: w}
@@ -291,10 +291,10 @@ func checkSequence(read int64, winners []*Winner) error {
 	for i, w := range winners {
 		want := read + 1 + int64(i)
 		if w.Version() < 0 {
-			return fmt.Errorf("conflict: %w: winner %d is empty: make it with ParseWinner or NewWinner", errSequence, i)
+			return fmt.Errorf("%w: winner %d is empty: make it with ParseWinner or NewWinner", errSequence, i)
 		}
 		if w.Version() != want {
-			return fmt.Errorf("conflict: %w: winner %d is version %d, but must be version %d: "+
+			return fmt.Errorf("%w: winner %d is version %d, but must be version %d: "+
 				"pass the commits after version %d, in order and without a gap",
 				errSequence, i, w.Version(), want, read)
 		}

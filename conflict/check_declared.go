@@ -6,7 +6,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // Clear is a proof (invariant 1), so it must not rest on a field that the transaction has left out. The functions in
@@ -76,7 +75,7 @@ func (l loggedBatches) batchAt(ctx context.Context, txn *Transaction, app string
 	}
 	s, err := l.snapshotAt(ctx, txn.ReadVersion)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: Txns isn't set, so the batches of version %d must come from the log: %w",
+		return nil, fmt.Errorf("Txns isn't set, so the batches of version %d must come from the log: %w",
 			txn.ReadVersion, err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails

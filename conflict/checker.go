@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -177,7 +176,7 @@ func checkRange(txn *Transaction, last int64) error {
 	case txn == nil:
 		return nilTransaction()
 	case last < txn.ReadVersion:
-		return fmt.Errorf("conflict: the last winner to check is version %d, but the transaction read version %d: "+
+		return fmt.Errorf("the last winner to check is version %d, but the transaction read version %d: "+
 			"pass a later version, or conflict.Newest", last, txn.ReadVersion)
 	}
 	return nil
@@ -192,7 +191,7 @@ func checkSeen(txn *Transaction, last, newest int64) error {
 	if newest >= needed {
 		return nil
 	}
-	return errtext.Errorf("conflict: listing the winners: %w", &deltalog.GapError{
+	return fmt.Errorf("listing the winners: %w", &deltalog.GapError{
 		Version: needed, Missing: []deltalog.Range{{First: newest + 1, Last: needed}},
 	})
 }
@@ -537,7 +536,7 @@ func (c *Checker) list(
 		c.listed.forget()
 	}
 	if files, err = all(ctx, version); err != nil {
-		return nil, errtext.Errorf("conflict: listing the winners: %w", err)
+		return nil, fmt.Errorf("listing the winners: %w", err)
 	}
 	c.listed.remember(files)
 	return slices.Clip(files), nil
@@ -551,7 +550,7 @@ func (c *Checker) unlisted(ctx context.Context, version int64) ([]deltalog.Commi
 		return nil, nil
 	}
 	if err != nil {
-		return nil, errtext.Errorf("conflict: version %d exists and is not in the listing: %w", version, err)
+		return nil, fmt.Errorf("version %d exists and is not in the listing: %w", version, err)
 	}
 	defer f.Close()
 	return []deltalog.CommitFile{{Version: version, Entry: f.Entry()}}, nil

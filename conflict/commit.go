@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -96,7 +95,7 @@ func newCommitterWithin(
 	arbiter := logstore.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
 		if err := probeOnce(ctx, log.Guarded(), func() {}); err != nil {
-			return nil, errtext.Errorf("conflict: this store cannot be committed to: %w", err)
+			return nil, fmt.Errorf("this store cannot be committed to: %w", err)
 		}
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, notifying: semaphore.NewWeighted(1)}
@@ -368,7 +367,7 @@ func CreateTable(
 	} else if failed := probeOnce(ctx, log.Guarded(), create); failed != nil && !created {
 		reading.Wait()
 		if err == nil || errors.Is(err, deltalog.ErrNoTable) {
-			err = errtext.Errorf("conflict: this store cannot be committed to: %w", failed)
+			err = fmt.Errorf("this store cannot be committed to: %w", failed)
 		}
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package conflict
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"sync/atomic"
@@ -12,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -56,7 +56,7 @@ func (c *Committer) batchAt(ctx context.Context, t *Transaction, app string) (*a
 	began := time.Now()
 	state, err := c.withBatches(ctx, t.tableID(), t.ReadVersion)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: not committed: looking up which batches version %d has: %w",
+		return nil, fmt.Errorf("not committed: looking up which batches version %d has: %w",
 			t.ReadVersion, err)
 	}
 	if t.Txns == nil { // otherwise the program couldn't have avoided the read
@@ -142,7 +142,7 @@ func (c *Committer) confirmRefusal(ctx context.Context, txn *Transaction, winner
 		err = c.compareRecent(ctx, version)
 	}
 	if err != nil {
-		return errtext.Errorf("conflict: confirming that the table has the batch of application %q: %w", f.App, err)
+		return fmt.Errorf("confirming that the table has the batch of application %q: %w", f.App, err)
 	}
 	if txn.Basis().Contradicted(min(version, txn.ReadVersion)) || winners.Contradicted(version) {
 		return contradictedError(txn)

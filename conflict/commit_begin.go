@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -43,7 +42,7 @@ func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
 		usable = newest != nil // the refresh has seen the end of the log
 	}
 	if newest == nil {
-		return nil, fmt.Errorf("conflict: the newest commit is invalid: %w", deltalog.ErrCorrupt)
+		return nil, fmt.Errorf("the newest commit is invalid: %w", deltalog.ErrCorrupt)
 	}
 	if end := c.tail.lastEnd(); end.version == newest.Version && end.table == newest.Metadata.ID {
 		seen := *newest
@@ -77,7 +76,7 @@ func (c *Committer) Refresh(ctx context.Context) (err error) {
 	}
 	newest, err := c.log.Head(ctx)
 	if err != nil {
-		return errtext.Errorf("conflict: reading the newest version: %w", err)
+		return fmt.Errorf("reading the newest version: %w", err)
 	}
 	c.jumpTo(newest)
 	c.recordEndAt(newest)
@@ -124,7 +123,7 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 		c.tail.forget()
 		return false, nil
 	case err != nil || replaced != nil:
-		return false, errtext.Errorf("conflict: reading the newest version: %w", cmp.Or(err, replaced))
+		return false, fmt.Errorf("reading the newest version: %w", cmp.Or(err, replaced))
 	case c.tail.newestState() == nil: // the listing has contradicted it
 		return false, nil
 	}
@@ -143,7 +142,7 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	case errors.Is(err, logstore.ErrNotFound): // cleaned up since the listing
 		return false, nil
 	case err != nil:
-		return false, errtext.Errorf("conflict: reading the newest version: %w", err)
+		return false, fmt.Errorf("reading the newest version: %w", err)
 	}
 	c.tail.recordEnd(logEnd{state.Metadata.ID, newest, start})
 	return true, nil
@@ -195,8 +194,8 @@ func (c *Committer) atReadVersion(ctx context.Context, txn *Transaction) (*Trans
 		t.Txns = nil
 	}
 	if err != nil {
-		return &t, errtext.Errorf(
-			"conflict: not committed: looking up the protocol and metadata of version %d, which the "+
+		return &t, fmt.Errorf(
+			"not committed: looking up the protocol and metadata of version %d, which the "+
 				"transaction read: %w", txn.ReadVersion, err)
 	}
 	return &t, nil
@@ -305,7 +304,7 @@ func (c *Committer) commitsBetween(
 		}
 		files, err := c.log.After(ctx, from-1) // notices commits that were written into the log's past
 		if err == nil && len(files) < n {
-			err = fmt.Errorf("conflict: the listing of the log doesn't show version %d yet", to)
+			err = fmt.Errorf("the listing of the log doesn't show version %d yet", to)
 		}
 		if err != nil {
 			yield(nil, err)

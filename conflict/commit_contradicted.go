@@ -2,11 +2,11 @@ package conflict
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // This file keeps a committer from writing what depends on a view that the log contradicts: see package ledger.
@@ -52,7 +52,7 @@ func (g *commitGroup) compareSpellings(ctx context.Context) error {
 	}
 	foreign, err := g.c.log.Respelling(ctx, oldestCheckpoint(doubted))
 	if err != nil {
-		return errtext.Errorf("conflict: not committed: looking for a new checkpoint: %w", err)
+		return fmt.Errorf("not committed: looking for a new checkpoint: %w", err)
 	}
 	doubted = slices.DeleteFunc(doubted, func(m *member) bool { return m.heeds(foreign) })
 	version := foreign.Version
@@ -68,7 +68,7 @@ func (g *commitGroup) compareSpellings(ctx context.Context) error {
 	}
 	live, err := g.c.checker.live(ctx, version, wanted)
 	if err != nil {
-		return errtext.Errorf("conflict: not committed: looking up the paths of version %d: %w", version, err)
+		return fmt.Errorf("not committed: looking up the paths of version %d: %w", version, err)
 	}
 	isRespelled := func(path string) bool { return len(live[dataFileOf(path)]) > 0 && !live.has(path) }
 	for _, m := range doubted {

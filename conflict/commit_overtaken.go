@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -21,7 +20,7 @@ import (
 var ErrOvertaken = errors.New("a later batch has overtaken this one")
 
 func overtakenError(app string) error {
-	return fmt.Errorf("conflict: not committed: %w (application %q). %s", ErrOvertaken, app, overtakenAdvice)
+	return fmt.Errorf("not committed: %w (application %q). %s", ErrOvertaken, app, overtakenAdvice)
 }
 
 // UnlessOvertaken returns the error of a call, but replaces a false [ErrAlreadyCommitted]. The call's last attempt may
@@ -43,7 +42,7 @@ func (g *GroupCommitter) UnlessOvertaken(
 		}
 		committed, err := g.c.hasBatch(ctx, began, own, f.Winner.Version)
 		if err != nil {
-			return errtext.Errorf("conflict: not committed: looking for batch %d of application %q: %w",
+			return fmt.Errorf("not committed: looking for batch %d of application %q: %w",
 				own.Version, own.AppID, err)
 		}
 		if !committed {

@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -36,7 +35,7 @@ type OverwrittenError struct {
 
 func (e *OverwrittenError) Error() string {
 	text := fmt.Sprintf(
-		"conflict: version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
+		"version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
 			"of that transaction are lost, apply them again; "+
 			"writers that don't use conditional writes, such as Delta on Spark by default, must not "+
 			"share a table "+
@@ -218,7 +217,7 @@ func (w *overwriteWatch) compare(ctx context.Context) error {
 	lost, err := w.overwritten(ctx, own)
 	searching.Wait()
 	if err != nil {
-		return errtext.Errorf("conflict: comparing versions %d to %d with the log: %w",
+		return fmt.Errorf("comparing versions %d to %d with the log: %w",
 			own[0].version, own[len(own)-1].version, err)
 	}
 	w.mu.Lock()

@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/commit/pacing"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
@@ -45,10 +44,10 @@ func (g *GroupCommitter) Pause(ctx context.Context, work func(context.Context) e
 		if refusal.Is(err) {
 			err = fmt.Errorf("%w: %s", err, claims.Remedy)
 		}
-		return errtext.Errorf("conflict: not paused: writing to %s: %w", claims.Dir, err)
+		return fmt.Errorf("not paused: writing to %s: %w", claims.Dir, err)
 	}
 	if err := g.announcePause(ctx); err != nil {
-		return errtext.Errorf("conflict: not paused: %w", err)
+		return fmt.Errorf("not paused: %w", err)
 	}
 
 	var upholding sync.WaitGroup
@@ -84,7 +83,7 @@ func (g *GroupCommitter) upholdPause(ctx context.Context, claim *claims.Claim) {
 func lapseError(lapses []claims.Lapse) error {
 	from := lapses[0].From.UTC().Format(time.RFC3339)
 	to := lapses[len(lapses)-1].To.UTC().Format(time.RFC3339)
-	return fmt.Errorf("conflict: %w between %s and %s, because it could not be renewed in the store: "+
+	return fmt.Errorf("%w between %s and %s, because it could not be renewed in the store: "+
 		"look in the table's history for commits of other writers since then", ErrPauseLapsed, from, to)
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -92,7 +91,7 @@ func (c *Committer) addsAt(
 ) (map[dataFile]*action.Add, error) {
 	live, err := c.filesAt(ctx, txn.ReadVersion, func(file dataFile) bool { return wanted[file] })
 	if err != nil {
-		return nil, errtext.Errorf("conflict: not committed: looking up the files of version %d: %w",
+		return nil, fmt.Errorf("not committed: looking up the files of version %d: %w",
 			txn.ReadVersion, err)
 	}
 	return live, nil
@@ -103,7 +102,7 @@ func (c *Committer) confirmRearrangement(ctx context.Context, txn *Transaction, 
 	touched := func(file dataFile) bool { return r.adds[file] != nil || r.removes[file] != nil }
 	live, err := c.filesAt(ctx, txn.ReadVersion, touched)
 	if err != nil {
-		return errtext.Errorf("conflict: not committed: looking up the files of version %d, as dataChange is false: %w",
+		return fmt.Errorf("not committed: looking up the files of version %d, as dataChange is false: %w",
 			txn.ReadVersion, err)
 	}
 	return r.compareRows(live)
@@ -140,7 +139,7 @@ func (c *Committer) markAt(ctx context.Context, txn *Transaction) (*int64, error
 	}
 	state, err := c.stateAt(ctx, txn.tableID(), txn.ReadVersion)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: not committed: looking up the row ids of version %d: %w",
+		return nil, fmt.Errorf("not committed: looking up the row ids of version %d: %w",
 			txn.ReadVersion, err)
 	}
 	var read Transaction
@@ -198,7 +197,7 @@ func (c *Committer) timestampAt(ctx context.Context, txn *Transaction) (*int64, 
 	case errors.Is(err, logstore.ErrNotFound): // cleaned up, so its timestamp is long past
 		return nil, nil
 	case err != nil:
-		return nil, errtext.Errorf("conflict: reading the in-commit timestamp of version %d: %w", txn.ReadVersion, err)
+		return nil, fmt.Errorf("reading the in-commit timestamp of version %d: %w", txn.ReadVersion, err)
 	}
 	return new(commit.Timestamp()), nil
 }
@@ -216,7 +215,7 @@ func (c *Committer) readIsOld(t *candidate) bool {
 func (c *Committer) checkCatalog(t *candidate) error {
 	for _, m := range []*action.Metadata{t.txn.Metadata, t.metadata} {
 		if m != nil && m.Configuration["delta.coordinatedCommits.commitCoordinator-preview"] != "" {
-			return fmt.Errorf("conflict: coordinated commits: commit through the table's coordinator: %w",
+			return fmt.Errorf("coordinated commits: commit through the table's coordinator: %w",
 				deltalog.ErrCatalogManaged)
 		}
 	}
@@ -227,14 +226,14 @@ func (c *Committer) checkCatalog(t *candidate) error {
 		return nil
 	case c.arbiter == nil:
 		return fmt.Errorf(
-			"conflict: table feature %s: commit through the table's catalog: open the table by its name there, such "+
+			"table feature %s: commit through the table's catalog: open the table by its name there, such "+
 				"as uc://main.sales.orders: %w",
 			feature, deltalog.ErrCatalogManaged)
 	case was != is && t.txn.ReadVersion >= 0 && first[*action.Protocol](t.actions) != nil:
-		return fmt.Errorf("conflict: table feature %s: only the catalog may add or drop it: %w",
+		return fmt.Errorf("table feature %s: only the catalog may add or drop it: %w",
 			feature, deltalog.ErrCatalogManaged)
 	case (t.compacted != nil || t.rearranges()) && !logstore.AllowsCompaction(c.arbiter):
-		return fmt.Errorf("conflict: table feature %s: only the catalog may compact files, or rearrange their rows: %w",
+		return fmt.Errorf("table feature %s: only the catalog may compact files, or rearrange their rows: %w",
 			feature, deltalog.ErrCatalogManaged)
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -42,9 +41,9 @@ func (g *commitGroup) confirmTable(ctx context.Context) error {
 	case err == nil, errors.Is(err, ErrCleanedUp):
 		return err
 	case temporary(err): // ErrNotWritten causes a retry
-		return errtext.Errorf("conflict: confirming that the table still exists: %w: %w", logstore.ErrNotWritten, err)
+		return fmt.Errorf("confirming that the table still exists: %w: %w", logstore.ErrNotWritten, err)
 	}
-	return errtext.Errorf("conflict: confirming that the table still exists: %w", err)
+	return fmt.Errorf("confirming that the table still exists: %w", err)
 }
 
 // previous returns what is known of the version before the next one, or nil.
@@ -81,7 +80,7 @@ func (c *Committer) checkID(ctx context.Context, read *action.Metadata) error {
 			return nil
 		}
 	case ctx.Err() != nil, temporary(err):
-		return errtext.Errorf("conflict: comparing the id of the table: %w", err)
+		return fmt.Errorf("comparing the id of the table: %w", err)
 	}
 	// A later commit may have changed the id, so the newest version decides. It also does if the first is unreadable.
 	return c.checkNotReplaced(ctx, &deltalog.Head{Metadata: read})
@@ -108,7 +107,7 @@ func (c *Committer) leaveTable(ctx context.Context, changed *deltalog.Head) erro
 	}
 	c.deleteStrays(ctx, strays)
 	return fmt.Errorf(
-		"conflict: not committed: version %d has changed: it was overwritten, or another table has replaced "+
+		"not committed: version %d has changed: it was overwritten, or another table has replaced "+
 			"this one: %w",
 		changed.Version, ErrCleanedUp)
 }

@@ -284,7 +284,7 @@ func (k *collector) newest(ctx context.Context) (*deltalog.Head, error) {
 		return nil, err
 	}
 	if head = k.c.tail.newestState(); head == nil {
-		return nil, errors.New("conflict: the newest version is not known yet")
+		return nil, errors.New("the newest version is not known yet")
 	}
 	return head, nil
 }

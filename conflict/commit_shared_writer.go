@@ -303,7 +303,7 @@ func (c *Committer) offerAndWait(ctx context.Context, o *ownOffer, table string,
 func (c *Committer) resolveOffer(ctx context.Context, e *OutcomeUnknownError) (Fate, error) {
 	offer, ok := offerfile.ParseName(e.Offer)
 	if !ok {
-		return StillOpen, fmt.Errorf("conflict: %q is not the name of an offer", e.Offer)
+		return StillOpen, fmt.Errorf("%q is not the name of an offer", e.Offer)
 	}
 	fate, err := c.fateOfOffer(ctx, offer, e.TxnID)
 	if err != nil || fate != StillOpen {
@@ -322,7 +322,7 @@ func (c *Committer) resolveOffer(ctx context.Context, e *OutcomeUnknownError) (F
 	_, failure := c.Commit(ctx, txn)
 	if fate, err = c.fateOfOffer(ctx, offer, e.TxnID); err == nil && fate == StillOpen && failure != nil {
 		// Not wrapped: it is about another transaction.
-		err = fmt.Errorf("conflict: withdrawing %s: %v", e.Offer, failure)
+		err = fmt.Errorf("withdrawing %s: %v", e.Offer, failure)
 	}
 	return fate, err
 }

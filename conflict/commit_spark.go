@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -257,9 +256,9 @@ func (s *sparkDetector) refuse(ctx context.Context, t *candidate, version int64)
 	}
 	if err := s.search(ctx, version); err != nil {
 		if !temporary(err) { // ErrNotWritten would cause a retry
-			return errtext.Errorf("conflict: looking for commits by Spark: %w", err)
+			return fmt.Errorf("looking for commits by Spark: %w", err)
 		}
-		return errtext.Errorf("conflict: looking for commits by Spark: %w: %w", logstore.ErrNotWritten, err)
+		return fmt.Errorf("looking for commits by Spark: %w: %w", logstore.ErrNotWritten, err)
 	}
 	seen := s.sighting()
 	if seen == nil {
@@ -272,7 +271,7 @@ func (s *sparkDetector) refuse(ctx context.Context, t *candidate, version int64)
 	if s.sighting() == nil && s.table() != t.txn.tableID() { // Spark has only written to the table before this one
 		return notCommitted(errReplaced)
 	}
-	return fmt.Errorf("conflict: not committed: %w, and Spark has written to this table (%s). %s",
+	return fmt.Errorf("not committed: %w, and Spark has written to this table (%s). %s",
 		ErrSpark, seen, sparkRemedy(*seen))
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // compactionKey is the member of a compaction's commitInfo that records where its rows went.
@@ -59,21 +58,21 @@ func CompactionOf(info *action.CommitInfo) ([]CompactedFile, error) {
 	}
 	var record struct{ Files []CompactedFile }
 	if err := json.Unmarshal(info.Get(compactionKey), &record); err != nil {
-		return nil, errtext.Errorf("conflict: the record of a compaction: %w", err)
+		return nil, fmt.Errorf("the record of a compaction: %w", err)
 	}
 	seen := map[dataFile]bool{}
 	for _, f := range record.Files {
 		if len(f.Sources) == 0 {
-			return nil, fmt.Errorf("conflict: the record of a compaction: %s has no sources", f.Path)
+			return nil, fmt.Errorf("the record of a compaction: %s has no sources", f.Path)
 		}
 		for _, s := range f.Sources {
 			path := dataFileOf(s.Path)
 			if seen[path] || s.NumRecords < 0 || s.NumRecords > maxSourceRows {
-				return nil, fmt.Errorf("conflict: the record of a compaction: %s is a source twice, or has %d rows",
+				return nil, fmt.Errorf("the record of a compaction: %s is a source twice, or has %d rows",
 					s.Path, s.NumRecords)
 			}
 			if n := deletedRows(s.DeletionVector); n < 0 || n > s.NumRecords {
-				return nil, fmt.Errorf("conflict: the record of a compaction: %s lacks %d of %d rows",
+				return nil, fmt.Errorf("the record of a compaction: %s lacks %d of %d rows",
 					s.Path, n, s.NumRecords)
 			}
 			seen[path] = true

@@ -109,7 +109,7 @@ func (o callerCommit) resembles(w *winner) error {
 	if w.NumAdds() != countOf[*action.Add](o.actions) || len(w.Removes) != countOf[*action.Remove](o.actions) {
 		return nil
 	}
-	const doubt = "conflict: version %d adds this transaction's new %s %s, and may be its own commit: " +
+	const doubt = "version %d adds this transaction's new %s %s, and may be its own commit: " +
 		"if only this transaction wrote that file, it is committed, so don't check or write it again. " +
 		"For later transactions, set txnId in CommitInfo before the first Check, and pass whole commits"
 	if add := o.newFile(); add != nil {

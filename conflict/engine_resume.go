@@ -45,7 +45,7 @@ func (r Result) Resume(ctx context.Context, winners ...*Winner) (Result, error) 
 		return r, r.Err
 	}
 	if p == nil {
-		return notClear(unknownOutcome(errors.New("conflict: only a clear result of Check can be resumed")))
+		return notClear(unknownOutcome(errors.New("only a clear result of Check can be resumed")))
 	}
 	own := p.own
 	own.actions = r.Actions

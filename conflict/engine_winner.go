@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -36,7 +35,7 @@ func NewWinner(version int64, actions ...action.Action) (_ *Winner, err error) {
 	defer host.Recover(&err)
 	for i, a := range actions {
 		if isNil(a) {
-			return nil, fmt.Errorf("conflict: version %d: action %d is nil", version, i)
+			return nil, fmt.Errorf("version %d: action %d is nil", version, i)
 		}
 	}
 	return parseWinner(version, encodeActions(actions))
@@ -51,10 +50,10 @@ func parseWinner(version int64, data []byte) (_ *Winner, err error) {
 	entry := logstore.Entry{Name: deltalog.CommitName(version), Size: int64(len(data))}
 	commit, err := deltalog.ParseCommit(version, entry, data)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: %w", err)
+		return nil, err
 	}
 	if err := checkIsCommit(commit); err != nil {
-		return nil, errtext.Errorf("conflict: version %d: %w", version, err)
+		return nil, fmt.Errorf("version %d: %w", version, err)
 	}
 	if commit.Info != nil {
 		if t := commit.Info.Timestamp(); t != nil && !inOtherUnit(*t) { // the nearest thing to the time of the file
@@ -103,7 +102,7 @@ func hasKnownAction(c *deltalog.Commit) bool {
 func (t *candidate) mayBeIncomplete(w *winner) bool { return w.collected && len(t.txn.Actions) > 0 }
 
 func incomplete(w *winner, why string) error {
-	return fmt.Errorf("conflict: version %d is incomplete: %s: pass all actions as they are in the log, such as "+
+	return fmt.Errorf("version %d is incomplete: %s: pass all actions as they are in the log, such as "+
 		"Result.Actions", w.Version, why)
 }
 

@@ -68,7 +68,7 @@ func (caller) batchAt(_ context.Context, txn *Transaction, app string) (*action.
 
 func (caller) commitOf(context.Context, *action.Txn, int64) *deltalog.Commit { return nil }
 
-var errNoLog = errors.New("conflict: an Engine doesn't read the log")
+var errNoLog = errors.New("an Engine doesn't read the log")
 
 // snapshotAt always fails. The check of a winner then goes on as for any version that can't be read.
 func (caller) snapshotAt(context.Context, int64) (*deltalog.Snapshot, error) { return nil, errNoLog }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
@@ -469,9 +468,9 @@ type TransactionError struct {
 
 func (e *TransactionError) Error() string {
 	if e.Path != "" {
-		return fmt.Sprintf("conflict: invalid transaction: %s: %s", e.Path, e.Reason)
+		return fmt.Sprintf("invalid transaction: %s: %s", e.Path, e.Reason)
 	}
-	return "conflict: invalid transaction: " + e.Reason
+	return "invalid transaction: " + e.Reason
 }
 
 // Is makes the error match [ErrTransaction].
@@ -500,14 +499,14 @@ type OutcomeUnknownError struct {
 func (e *OutcomeUnknownError) Error() string {
 	if e.Offer != "" {
 		return fmt.Sprintf(
-			"conflict: commit outcome unknown: transaction %s was offered as %s, and version %d or a later one "+
+			"commit outcome unknown: transaction %s was offered as %s, and version %d or a later one "+
 				"may have it: call Resolve before retrying or cleaning up: %v",
-			e.TxnID, e.Offer, e.Version, errtext.Cause(e.Err))
+			e.TxnID, e.Offer, e.Version, e.Err)
 	}
 	return fmt.Sprintf(
-		"conflict: commit outcome unknown: transaction %s may or may not be version %d of the log: read the "+
+		"commit outcome unknown: transaction %s may or may not be version %d of the log: read the "+
 			"commitInfo of that version before retrying or cleaning up: %v",
-		e.TxnID, e.Version, errtext.Cause(e.Err))
+		e.TxnID, e.Version, e.Err)
 }
 
 func (e *OutcomeUnknownError) Unwrap() error        { return withoutAdvice(e.Err) }
@@ -527,9 +526,9 @@ type RetriesExhaustedError struct {
 
 func (e *RetriesExhaustedError) Error() string {
 	return fmt.Sprintf(
-		"conflict: failed to commit transaction: %d attempts in %s, the last for version %d: %v: allow more retries "+
+		"failed to commit transaction: %d attempts in %s, the last for version %d: %v: allow more retries "+
 			"or more time, or use group commits",
-		e.Attempts, e.Elapsed.Round(time.Millisecond), e.Version, errtext.Cause(e.Err))
+		e.Attempts, e.Elapsed.Round(time.Millisecond), e.Version, e.Err)
 }
 
 func (e *RetriesExhaustedError) Unwrap() error        { return e.Err }
@@ -547,7 +546,7 @@ var errContradicted = fmt.Errorf(
 	"another writer has overwritten a commit, or changed paths in a checkpoint: %w", ErrCleanedUp)
 
 func contradictedError(txn *Transaction) error {
-	err := fmt.Errorf("conflict: not committed: since version %d was read, %w", txn.ReadVersion, errContradicted)
+	err := fmt.Errorf("not committed: since version %d was read, %w", txn.ReadVersion, errContradicted)
 	return unlessTriedBefore(err, txn)
 }
 
@@ -562,7 +561,7 @@ func unlessTriedBefore(refusal error, txn *Transaction) error {
 }
 
 // ErrUnsupportedMode is returned for a mode that this version of the package does not support.
-var ErrUnsupportedMode = errors.New("conflict: mode is not supported yet")
+var ErrUnsupportedMode = errors.New("mode is not supported yet")
 
 // conflict returns a conflict with the fields that every conflict has.
 func (t *candidate) conflict(w *winner, kind Kind, reason Reason) *Conflict {

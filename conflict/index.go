@@ -3,6 +3,7 @@ package conflict
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -10,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
@@ -70,7 +70,7 @@ func OpenIndex(ctx context.Context, log *deltalog.Log, o IndexOptions) (_ *Index
 		x.head, err = log.WithBatches(ctx, x.head)
 	}
 	if err != nil {
-		return nil, errtext.Errorf("conflict: opening an index: %w", err)
+		return nil, fmt.Errorf("opening an index: %w", err)
 	}
 	x.name = labels.Name(ctx)
 	// After Skip, unlike Begin, a committer checks files from before this moment even if the store's clock is wrong.
@@ -128,7 +128,7 @@ func (x *Index) Begin(ctx context.Context) (_ *Transaction, err error) {
 	confirmation := x.log.SharedState().ExpectCommit(polls)
 	newest, err := x.polls.Do(ctx, struct{}{})
 	if err != nil {
-		return nil, errtext.Errorf("conflict: reading the newest version: %w", err)
+		return nil, fmt.Errorf("reading the newest version: %w", err)
 	}
 	txn := &Transaction{}
 	if err := txn.readHead(x.log.ForSelection(newest.head)); err != nil {

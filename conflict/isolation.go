@@ -41,7 +41,7 @@ func ParseLevel(name string) (Level, error) {
 			return l, nil
 		}
 	}
-	return Serializable, fmt.Errorf("conflict: unknown isolation level %q, want Serializable or WriteSerializable",
+	return Serializable, fmt.Errorf("unknown isolation level %q, want Serializable or WriteSerializable",
 		name)
 }
 

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -35,7 +35,7 @@ type ListedFile struct {
 }
 
 // errListStopped ends a scan whose caller needs no more files.
-var errListStopped = errors.New("conflict: stopped")
+var errListStopped = errors.New("stopped")
 
 // ListFiles yields the files of a snapshot in which one of the reads may match a row, in log order. For all files, pass
 // the read "true". env has the same meaning as Transaction.Env, and its zero value works.
@@ -55,7 +55,7 @@ func ListFiles(
 		}
 		err = yieldFiles(ctx, s, program, yield)
 		if err != nil && !errors.Is(err, errListStopped) {
-			yield(ListedFile{}, errtext.Errorf("conflict: listing the files of version %d: %w", s.Version, err))
+			yield(ListedFile{}, fmt.Errorf("listing the files of version %d: %w", s.Version, err))
 		}
 	}
 }

@@ -129,5 +129,5 @@ func ParseMode(name string) (Mode, error) {
 			return m, nil
 		}
 	}
-	return Off, fmt.Errorf("conflict: unknown mode %q, want off, stats or exact", name)
+	return Off, fmt.Errorf("unknown mode %q, want off, stats or exact", name)
 }

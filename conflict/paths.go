@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // This package compares paths in two ways, with a type for each. The log can spell one data file in several ways, such
@@ -91,7 +90,7 @@ func (c *Checker) respell(ctx context.Context, t *Transaction, absent absentFile
 	}
 	live, err := c.live(ctx, t.ReadVersion, wanted)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: looking up how the log spells the files of version %d: %w",
+		return nil, fmt.Errorf("looking up how the log spells the files of version %d: %w",
 			t.ReadVersion, err)
 	}
 	respelled := *t

@@ -95,7 +95,7 @@ func (c *Checker) questionOf(program *vectorized.Program) question {
 }
 
 // errNoTable is the failure for a transaction that creates a table from a query: it has read nothing of the table.
-var errNoTable = errors.New("conflict: there was no table to read")
+var errNoTable = errors.New("there was no table to read")
 
 // newProbe prepares a transaction's reads for a table's metadata; m is nil if there is no table. newProbe doesn't fail
 // if a read cannot be bound: the probe then asks for less (invariant 2).

@@ -1,8 +1,9 @@
 package conflict
 
 import (
+	"fmt"
+
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -89,9 +90,9 @@ func (p *probe) compileError() error {
 			return p.readError(i, err)
 		}
 	}
-	return errtext.Errorf("conflict: the reads can't be compared with the table: %w", p.failure)
+	return fmt.Errorf("the reads can't be compared with the table: %w", p.failure)
 }
 
 func (p *probe) readError(read int, err error) error {
-	return errtext.Errorf("conflict: read %d, %s: %w", read, quoteShort(p.text(read)), err)
+	return fmt.Errorf("read %d, %s: %w", read, quoteShort(p.text(read)), err)
 }

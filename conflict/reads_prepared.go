@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -63,7 +62,7 @@ func Prepare(metadata *action.Metadata, sql string) (*PreparedRead, error) {
 	}
 	p, err := prepareRead(metadata, sql)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: preparing a read: %w", err)
+		return nil, fmt.Errorf("preparing a read: %w", err)
 	}
 	return p, nil
 }
@@ -247,7 +246,7 @@ var ErrKeyType = keys.ErrType
 // Transaction.ReadWholeTable.
 func ReadKeys(columns []string, batches ...arrow.RecordBatch) (Read, error) {
 	if len(columns) == 0 {
-		return Read{}, errors.New("conflict: no key columns")
+		return Read{}, errors.New("no key columns")
 	}
 	conditions := make([]string, len(columns))
 	for i, name := range columns {
@@ -256,7 +255,7 @@ func ReadKeys(columns []string, batches ...arrow.RecordBatch) (Read, error) {
 			return Read{}, err
 		}
 		if _, ok := column.(*predicate.Column); !ok {
-			return Read{}, fmt.Errorf("conflict: key %d: %s is not a column", i, name)
+			return Read{}, fmt.Errorf("key %d: %s is not a column", i, name)
 		}
 		conditions[i] = column.String() + " = ?"
 	}
@@ -266,10 +265,10 @@ func ReadKeys(columns []string, batches ...arrow.RecordBatch) (Read, error) {
 	}
 	e, err := withBatch(statement, batches)
 	if errors.Is(err, predicate.ErrBatchType) {
-		return Read{}, errtext.Errorf("conflict: %w: %w", ErrKeyType, err)
+		return Read{}, fmt.Errorf("%w: %w", ErrKeyType, err)
 	}
 	if err != nil {
-		return Read{}, errtext.Errorf("conflict: the keys of %s: %w", strings.Join(columns, ", "), err)
+		return Read{}, fmt.Errorf("the keys of %s: %w", strings.Join(columns, ", "), err)
 	}
 	return Read{Expr: e, batch: true}, nil
 }

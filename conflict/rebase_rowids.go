@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
@@ -153,7 +152,7 @@ func rebaseRowIDs(t *candidate, w *winner) error {
 		}
 		mark, err := readMark(d)
 		if err != nil {
-			return errtext.Errorf("conflict: version %d: %w", w.Version, err)
+			return fmt.Errorf("version %d: %w", w.Version, err)
 		}
 		t.mark, found = max(t.mark, mark), true
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -235,7 +234,7 @@ func checkReadable(t *candidate) error {
 	for _, a := range t.actions {
 		err := action.Validate(a)
 		if err != nil {
-			return &TransactionError{Action: a.Name(), Reason: errtext.Cause(err)}
+			return &TransactionError{Action: a.Name(), Reason: err.Error()}
 		}
 		switch a := a.(type) {
 		case *action.Add:
@@ -257,7 +256,7 @@ var objectMembers = []string{"operationParameters", "operationMetrics", "tags"}
 
 func checkCommitInfo(info *action.CommitInfo) error {
 	if err := action.Validate(info); err != nil {
-		return &TransactionError{Action: info.Name(), Reason: errtext.Cause(err)}
+		return &TransactionError{Action: info.Name(), Reason: err.Error()}
 	}
 	for _, name := range objectMembers {
 		value := bytes.TrimSpace(info.Get(name))
@@ -307,7 +306,7 @@ func checkSchema(t *candidate) error {
 			return nil
 		}
 	}
-	return &TransactionError{Action: own.Name(), Reason: "metaData: schemaString: " + errtext.Cause(err)}
+	return &TransactionError{Action: own.Name(), Reason: "metaData: schemaString: " + err.Error()}
 }
 
 // checkPartitionValues checks that every added file has a value for each partition column and for nothing else. The

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -145,7 +144,7 @@ func checkOwnMetadata(t *candidate) error {
 		err = checkNewKeys(own, t.txn.Metadata, property.CheckSpelling)
 	}
 	if err != nil {
-		return &TransactionError{Action: own.Name(), Reason: errtext.Cause(err)}
+		return &TransactionError{Action: own.Name(), Reason: err.Error()}
 	}
 	return nil
 }
@@ -177,7 +176,7 @@ func checkStoredProperties(t *candidate) error {
 		return nil
 	}
 	if err := property.CheckFor(use, t.metadata.Configuration); err != nil {
-		return &TransactionError{Reason: errtext.Cause(err)}
+		return &TransactionError{Reason: err.Error()}
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A stray remove names a file of the table, but with another deletion vector or another spelling of its path. The file
@@ -101,7 +100,7 @@ func (t *Transaction) checkStrayRemoves(ctx context.Context, log *deltalog.Log, 
 			view, lacksRemoves, err = t.completeRemoves(ctx, log)
 		}
 		if err != nil {
-			return errtext.Errorf("conflict: not committed: reading the removes up to version %d: %w",
+			return fmt.Errorf("not committed: reading the removes up to version %d: %w",
 				t.ReadVersion, err)
 		}
 	}
@@ -164,7 +163,7 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 		removers, err = removersAt(ctx, log, version, suspects)
 	}
 	if err != nil {
-		return errtext.Errorf("conflict: not committed: looking up the removed files of version %d: %w", version, err)
+		return fmt.Errorf("not committed: looking up the removed files of version %d: %w", version, err)
 	}
 	var doubted []string
 	for _, f := range suspects {
@@ -172,7 +171,7 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 		case isLive && remover >= 0:
 			doubted = append(doubted, f.path)
 		case !isLive && f.isExpected && version > t.ReadVersion:
-			const text = "conflict: not committed: %s was removed before version %d: %w"
+			const text = "not committed: %s was removed before version %d: %w"
 			return unlessTriedBefore(fmt.Errorf(text, f.path, version, ErrCleanedUp), t)
 		case !isLive && f.isExpected: // a checkpoint has dropped the file since it was selected
 			log.SharedState().Ledger.Basis().Contradict(version)
@@ -185,7 +184,7 @@ func (t *Transaction) lookUpSuspects(ctx context.Context, log *deltalog.Log, sus
 	}
 	first := slices.MinFunc(doubted, strings.Compare)
 	reason := &strays.Error{Version: removers[reusedFile{path: first}.id().Data], Paths: doubted}
-	return fmt.Errorf("conflict: not committed: %s: %w", first, reason)
+	return fmt.Errorf("not committed: %s: %w", first, reason)
 }
 
 // removersAt returns those data files that a version has, each with the version of its stray remove, or -1.

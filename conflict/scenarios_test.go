@@ -70,7 +70,7 @@ func outcome(t *testing.T, r race, mode Mode) string {
 		if result.Outcome != Undetermined || !errors.Is(err, ErrTransaction) {
 			t.Errorf("%s: %v", result.Outcome, err)
 		}
-		return "error: " + strings.TrimPrefix(err.Error(), "conflict: ")
+		return "error: " + err.Error()
 	}
 	if c := result.Conflict; c != nil {
 		if result.Outcome != Conflicting || !errors.Is(c, ErrConflict) || !errors.Is(c, c.Kind) ||

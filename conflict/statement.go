@@ -17,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/marks"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -55,7 +54,7 @@ func (t *Transaction) selectFiles(
 	}
 	matches, err := find(p.stats.Program)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: selecting the files of version %d: %w", t.ReadVersion, err)
+		return nil, fmt.Errorf("selecting the files of version %d: %w", t.ReadVersion, err)
 	}
 	for _, match := range matches {
 		files = append(files, match.Add)
@@ -128,7 +127,7 @@ func (e Engine) MarkRows(
 	before, err := e.checker().source().Vector(ctx, file.DeletionVector, numRecords)
 	var lost error // a lost vector isn't needed if rows has the whole file
 	if err != nil {
-		lost = errtext.Errorf("conflict: marking rows of %s: %w", file.Path, err)
+		lost = fmt.Errorf("marking rows of %s: %w", file.Path, err)
 		if !confirm.IsLoss(err) {
 			return nil, nil, lost
 		}
@@ -152,7 +151,7 @@ func (e Engine) MarkRows(
 	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(txn.Metadata)}
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
 	if err != nil {
-		return nil, nil, errtext.Errorf("conflict: marking rows of %s: %w", file.Path, err)
+		return nil, nil, fmt.Errorf("marking rows of %s: %w", file.Path, err)
 	}
 	remove, add := marks.Actions(file, &descriptors[0], numRecords, now)
 	return []action.Action{remove, add}, files, nil

@@ -2,6 +2,7 @@ package conflict
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"reflect"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -455,7 +455,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	if d := h.Domains[rowTrackingDomain]; d != nil {
 		mark, err := readMark(d)
 		if err != nil {
-			return errtext.Errorf("conflict: version %d: %w", h.Version, err)
+			return fmt.Errorf("version %d: %w", h.Version, err)
 		}
 		t.RowIDHighWaterMark = &mark
 	}

@@ -236,7 +236,7 @@ type landedError struct {
 }
 
 func (e *landedError) Error() string {
-	return fmt.Sprintf("conflict: transaction %s is committed as version %d", e.id, e.commit.Version)
+	return fmt.Sprintf("transaction %s is committed as version %d", e.id, e.commit.Version)
 }
 
 func (e *landedError) Is(target error) bool { return target == ErrAlreadyCommitted }

@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/schema"
@@ -218,7 +217,7 @@ func (d *decodedFiles) newBatch(ctx context.Context, part int) (*colstats.Batch,
 	}
 	batch, err := d.decode(d.parts[part].from, d.parts[part].to)
 	if err != nil {
-		return nil, errtext.Errorf("conflict: version %d: %w", d.w.Version, err)
+		return nil, fmt.Errorf("version %d: %w", d.w.Version, err)
 	}
 	d.w.grow(batch.Bytes())
 	return batch, nil
@@ -258,7 +257,7 @@ type survivor struct {
 }
 
 // errEnough ends a scan whose caller needs no more files.
-var errEnough = errors.New("conflict: no more files are needed")
+var errEnough = errors.New("no more files are needed")
 
 // first returns the first of the winner's added files that a question keeps, if there is one, and the counts of the
 // files up to it. It leaves out settled files.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/run/effort"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -144,7 +143,7 @@ func (w *winner) errorOfUsers(f *fallible) error {
 	for _, user := range f.users {
 		for _, add := range failing {
 			if err := raised(user, add); err != nil {
-				return errtext.Errorf("conflict: partition predicate %s on %s: %w",
+				return fmt.Errorf("partition predicate %s on %s: %w",
 					abridged(user.Root.String()), add.Path, err)
 			}
 		}

@@ -2,9 +2,9 @@ package datafile
 
 import (
 	"encoding/json"
+	"fmt"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // NewChangeData is like [NewStored], for the change data files of a table. They have the table's columns, and then the
@@ -17,7 +17,7 @@ func NewChangeData(p *action.Protocol, m *action.Metadata) (*Table, error) {
 		err = json.Unmarshal(s["fields"], &fields)
 	}
 	if err != nil {
-		return nil, errtext.Errorf("datafile: the table's schema: %w", err)
+		return nil, fmt.Errorf("the table's schema: %w", err)
 	}
 	fields = append(fields, json.RawMessage(`{"name":"_change_type","type":"string","nullable":true,`+
 		`"metadata":{"delta.columnMapping.physicalName":"_change_type"}}`))

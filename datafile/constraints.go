@@ -11,7 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -136,7 +135,7 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 		if rule, ok := f.Metadata["delta.invariants"].(string); ok {
 			var persisted struct{ Expression struct{ Expression string } }
 			if err := json.Unmarshal([]byte(rule), &persisted); err != nil || persisted.Expression.Expression == "" {
-				return fmt.Errorf("datafile: column %s has an invariant of an unknown form: %s", name, rule)
+				return fmt.Errorf("column %s has an invariant of an unknown form: %s", name, rule)
 			}
 			c := &constraint{column: name, text: "the column's invariant:"}
 			if err := r.addSQL(c, persisted.Expression.Expression); err != nil {
@@ -191,7 +190,7 @@ func (r *rules) add(c *constraint, holds predicate.Expr, err error) error {
 		c.program, err = vectorized.Compile([]*predicate.Predicate{c.violation}, vectorized.Options{Workers: 1})
 	}
 	if err != nil {
-		return errtext.Errorf("datafile: %s, which can't be checked here: %w", c.text, err)
+		return fmt.Errorf("%s, which can't be checked here: %w", c.text, err)
 	}
 	c.compiled = sync.OnceValue(func() *lanes.Expression { return lanes.Compile(c.violation.Root, &c.violation.Env) })
 	r.constraints = append(r.constraints, c)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -33,7 +33,7 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 		return 0, cmp.Or(w.failed, errClosed)
 	}
 	if w.into == nil || o.Columns != nil {
-		return 0, w.fail(errors.New("datafile: CopyRows needs a writer from NewMover, and all columns"))
+		return 0, w.fail(errors.New("CopyRows needs a writer from NewMover, and all columns"))
 	}
 	o.Stored, o.Allocator = true, &w.brief
 	var failed error // of writing
@@ -65,7 +65,7 @@ func (w *Writer) CopyRows(source rows.Source, add *action.Add, o ReadOptions) (n
 	case failed != nil:
 		return 0, w.fail(failed)
 	case err != nil:
-		return 0, w.fail(errtext.Errorf("datafile: reading %s: %w", add.Path, err))
+		return 0, w.fail(filename.Wrap("reading", add.Path, err))
 	}
 	return n, nil
 }

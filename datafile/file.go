@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -46,7 +45,7 @@ func (t *Table) AddRows(ctx context.Context, file logstore.Entry, batches ...arr
 		groups := r.groups()
 		switch {
 		case len(groups) > 1 || len(groups) == 1 && key != "" && groups[0].key != key:
-			err = fmt.Errorf("datafile: %s has rows of several partitions: write a file for each", file.Name)
+			err = fmt.Errorf("%s has rows of several partitions: write a file for each", file.Name)
 		case len(groups) == 1 && key == "":
 			key = groups[0].key
 			values, _, err = t.partition(r, 0)
@@ -57,7 +56,7 @@ func (t *Table) AddRows(ctx context.Context, file logstore.Entry, batches ...arr
 		}
 	}
 	if len(values) < len(t.partitions) {
-		return nil, fmt.Errorf("datafile: %s has no row, so its partition is unknown", file.Name)
+		return nil, fmt.Errorf("%s has no row, so its partition is unknown", file.Name)
 	}
 	return t.add(file.Name, file.Size, file.ModTime, values, s), nil
 }
@@ -107,14 +106,14 @@ func (t *Table) AddFile(ctx context.Context, store logstore.Store, name string, 
 	}
 	data, err := hedge.Store(store).Open(ctx, name)
 	if err != nil {
-		return nil, errtext.Errorf("datafile: %w", err)
+		return nil, err
 	}
 	defer data.Close()
 	f := &foreignFile{t: t, o: o, data: data, stats: t.newStatistics(), constants: make([]arrow.Array, len(t.columns))}
 	defer datacolumn.Release(f.constants)
 	if err := leaf.Guard(func() error { return f.inspect(ctx, values) }); err != nil {
 		if _, ok := errors.AsType[*RowError](err); !ok {
-			err = errtext.Errorf("datafile: %s: %w", name, err)
+			err = fmt.Errorf("%s: %w", name, err)
 		}
 		return nil, err
 	}
@@ -394,7 +393,7 @@ func folderValues(name string) (map[string]*string, error) {
 			value, err = url.PathUnescape(value)
 		}
 		if err != nil {
-			return nil, errtext.Errorf("datafile: directory %s: %w", dir, err)
+			return nil, fmt.Errorf("directory %s: %w", dir, err)
 		}
 		values[column] = &value
 		if value == nullFolder {

@@ -29,7 +29,7 @@ type RowError struct {
 }
 
 func (e *RowError) Error() string {
-	text := "datafile: "
+	text := ""
 	if e.Row >= 0 {
 		text += fmt.Sprintf("row %d, ", e.Row)
 	}
@@ -194,7 +194,7 @@ func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (a
 	defer after.release()
 	if after.len != before.len || slices.Contains(before.columns, nil) {
 		return nil,
-			errors.New("datafile: an update needs all columns of the old rows, and one new row for each of them")
+			errors.New("an update needs all columns of the old rows, and one new row for each of them")
 	}
 	for i, f := range t.columns {
 		if after.columns[i] == nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -47,14 +46,14 @@ func (t *Table) checkConstraint(c *constraint, r *storedRows, from, to int) erro
 	}
 	batch, err := colstats.BatchFromValues(layout, to-from, values)
 	if err != nil {
-		return errtext.Errorf("datafile: %w", err)
+		return err
 	}
 	defer batch.Release()
 	scratch := freeScratch.Get().(*vectorized.Scratch)
 	defer freeScratch.Put(scratch)
 	verdicts, err := c.program.Eval(batch, scratch)
 	if err != nil {
-		return errtext.Errorf("datafile: %w", err)
+		return err
 	}
 	if !bitset.Any(verdicts.May) {
 		return nil

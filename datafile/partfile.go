@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
 )
 
@@ -78,7 +77,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 		types = w.t.trackedTypes
 	}
 	if f.format, err = w.t.formats.of(types, w.t.sorted, w.o.Parquet); err != nil {
-		return nil, errtext.Errorf("datafile: %w", err)
+		return nil, err
 	}
 	for _, n := range f.stats.leaves() {
 		if n.bounds != nil {
@@ -89,7 +88,7 @@ func (w *Writer) begin(r *records, g *partitionRows) (*partFile, error) {
 	f.began = time.Now()
 	f.name = w.t.newName(dir, f.number)
 	if f.upload.sink, err = sink.Create(w.ctx, w.store, f.name); err != nil {
-		return nil, errtext.Errorf("datafile: %w", err)
+		return nil, err
 	}
 	f.upload.sink.Limit(w.o.MemoryBytes / 4)
 	f.upload.sink.Expect(w.expected)
@@ -122,7 +121,7 @@ func (f *partFile) write(columns []arrow.Array, positions []int) error {
 }
 
 func (f *partFile) failed(err error) error {
-	return errtext.Errorf("datafile: writing %s: %w", f.name, err)
+	return filename.Wrap("writing", f.name, err)
 }
 
 // written returns the approximate size of the file.
@@ -150,7 +149,7 @@ func (f *partFile) close() (*action.Add, error) {
 	f.tagKeyBounds(add)
 	if err := file.Commit(); err != nil {
 		file.Discard()
-		return add, errtext.Errorf("datafile: %w", err)
+		return add, err
 	}
 	return add, nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/parquet/encoder"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -37,7 +37,7 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (writte
 		return false, cmp.Or(w.failed, errClosed)
 	}
 	if w.into == nil {
-		return false, w.fail(errors.New("datafile: Patch needs a writer from NewMover"))
+		return false, w.fail(errors.New("Patch needs a writer from NewMover"))
 	}
 	partitions := func(name string) bool { c, err := w.t.schema.Lookup(name); return err == nil && c.Partition }
 	if !MayPatch(add) || slices.ContainsFunc(patch.Columns, partitions) {
@@ -54,7 +54,7 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (writte
 		err = fmt.Errorf("the file has no row %d", p.positions[p.done])
 	}
 	if err != nil && err != errNotCopied {
-		return false, w.fail(errtext.Errorf("datafile: patching %s: %w", add.Path, err))
+		return false, w.fail(filename.Wrap("patching", add.Path, err))
 	}
 	return err == nil, nil
 }

@@ -17,9 +17,9 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -91,7 +91,7 @@ func (t *Table) Read(ctx context.Context, source rows.Source, add *action.Add, o
 			return r.readGroup(group, all, func(r *Rows) bool { return yield(r, nil) })
 		})
 		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, errtext.Errorf("datafile: reading %s: %w", add.Path, err))
+			yield(nil, filename.Wrap("reading", add.Path, err))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -10,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -24,7 +24,7 @@ func (t *Table) findKeys(
 		return err
 	})
 	if err != nil {
-		return nil, errtext.Errorf("the keys: %w", err)
+		return nil, fmt.Errorf("the keys: %w", err)
 	}
 	matches, err := search.All(ctx, add)
 	if err != nil {

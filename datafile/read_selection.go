@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -29,7 +28,7 @@ func (t *Table) NewReader(search *rows.Search, add *action.Add, o ReadOptions) (
 	r := &Reader{fileReader{t: t, o: o, add: add}}
 	r.r.File = parquet.Reopen(t.schema, o.Zone)
 	if err := leaf.Guard(func() error { return r.r.prepare(file.Deleted) }); err != nil {
-		return nil, errtext.Errorf("datafile: %w", err)
+		return nil, err
 	}
 	return r, nil
 }
@@ -58,7 +57,7 @@ func (r *Reader) Read(
 		all := datacolumn.Run{From: selected.First, To: selected.First + selected.Len}
 		err := own.readGroup(selected.Group, all, func(r *Rows) bool { return yield(r, nil) })
 		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, errtext.Errorf("datafile: %w", err))
+			yield(nil, err)
 		}
 	}
 }

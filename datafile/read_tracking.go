@@ -93,12 +93,12 @@ func (t *Table) tracking(rows *Rows, mem memory.Allocator) ([]arrow.Array, error
 	}
 	if t.trackedTypes == nil {
 		return nil, fmt.Errorf(
-			"datafile: the rows have row ids, and the table has no column for them: %s or %s is missing", propRowIDs,
+			"the rows have row ids, and the table has no column for them: %s or %s is missing", propRowIDs,
 			propCommitVersions)
 	}
 	for _, values := range []*array.Int64{rows.IDs, rows.CommitVersions} {
 		if values != nil && int64(values.Len()) != rows.NumRows() {
-			return nil, fmt.Errorf("datafile: %d rows have %d row ids or commit versions", rows.NumRows(), values.Len())
+			return nil, fmt.Errorf("%d rows have %d row ids or commit versions", rows.NumRows(), values.Len())
 		}
 	}
 	tracked := make([]arrow.Array, 2)

@@ -1,9 +1,5 @@
 package datafile
 
-import (
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
-)
-
 // An open file takes a file descriptor, and buffers for each of its columns. So a writer has only a few open. The rows
 // of other partitions wait in memory, and get their files when the memory is used up, or when the writer is closed.
 const (
@@ -82,7 +78,7 @@ func (w *Writer) wait(r *records, groups []*partitionRows) error {
 	}
 	copied, err := r.take(rows, w.o.Allocator)
 	if err != nil {
-		return errtext.Errorf("datafile: %w", err)
+		return err
 	}
 	w.waiting.copies = append(w.waiting.copies, copied)
 	w.waiting.bytes += copied.bytes() + overhead

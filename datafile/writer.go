@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -142,7 +141,7 @@ func (w *Writer) Size() (bytes int64) {
 	return bytes
 }
 
-var errClosed = errors.New("datafile: the writer is closed")
+var errClosed = errors.New("the writer is closed")
 
 // Write writes the rows of a batch, which it doesn't keep. An error about the rows is a [*RowError].
 func (w *Writer) Write(batch arrow.RecordBatch) error { return w.WriteRows(&Rows{RecordBatch: batch}) }
@@ -162,7 +161,7 @@ func (w *Writer) WriteRows(rows *Rows) error {
 
 func (w *Writer) write(rows *Rows) error {
 	if err := w.ctx.Err(); err != nil {
-		return fmt.Errorf("datafile: %w", err)
+		return err
 	}
 	stored, err := w.t.conform(rows.RecordBatch, w.o.Allocator)
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -38,7 +37,7 @@ func Alter(txn *conflict.Transaction, domains map[string]*action.DomainMetadata)
 		return nil, err
 	}
 	if d.cluster, err = clusterby.Columns(domains); err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	return d, nil
 }
@@ -54,7 +53,7 @@ func copyOf(m *action.Metadata) *action.Metadata {
 func parse(m *action.Metadata) (*schema.Table, error) {
 	t, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	return t, nil
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -236,7 +235,7 @@ func (d *Draft) changeFields(change func([]*schema.Field) ([]*schema.Field, erro
 		return err
 	}
 	if d.metadata.SchemaString, err = schema.Format(fields); err != nil {
-		return errtext.Errorf("definition: %w", err)
+		return err
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -96,7 +95,7 @@ func (d *Draft) ChangeType(column string, to arrow.DataType, when Rewrite) (rewr
 		d.widen(at, wanted)
 	}
 	if d.metadata.SchemaString, err = schema.Format(own.Fields); err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	d.describe("CHANGE COLUMN", map[string]string{"column": text(describeField(at.fieldPath(), at.field()))})
 	return rewrite, d.checkRetyped(at)

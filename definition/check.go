@@ -9,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -33,7 +32,7 @@ func Check(m *action.Metadata, s *arrow.Schema, o Options) error {
 	}
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	if err != nil {
-		return errtext.Errorf("definition: %w", err)
+		return err
 	}
 	if !slices.ContainsFunc(fields, func(f *schema.Field) bool { return indexOf(table.Fields, f.Name) >= 0 }) {
 		return mismatch("the table has none of the schema's columns")
@@ -47,7 +46,7 @@ func Check(m *action.Metadata, s *arrow.Schema, o Options) error {
 }
 
 func mismatch(format string, args ...any) error {
-	return fmt.Errorf("definition: %w: %s", ErrMismatch, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrMismatch, fmt.Sprintf(format, args...))
 }
 
 func partitioning(columns []string) string {

@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -30,7 +29,7 @@ import (
 func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]action.Action, error) {
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	fields, added, err := merge(table.Fields, s.Fields(), nil)
 	if err != nil || len(added) == 0 {
@@ -46,14 +45,14 @@ func AddColumns(p *action.Protocol, m *action.Metadata, s *arrow.Schema) ([]acti
 		return nil, err
 	}
 	if changed.SchemaString, err = schema.Format(fields); err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	if err := conflict.CheckMetadata(&changed, m); err != nil {
 		return nil, invalid("%w", err)
 	}
 	protocol, err := feature.ProtocolFor(&changed, p)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	if protocol == p {
 		return []action.Action{&changed}, nil
@@ -111,7 +110,7 @@ func merge(fields []*schema.Field, incoming []arrow.Field, path []string) (merge
 		if e, ok := errors.AsType[*schema.ArrowError](err); ok {
 			e.Column = strings.Join(append(slices.Clone(path), e.Column), ".")
 		}
-		return nil, nil, errtext.Errorf("definition: %w", err)
+		return nil, nil, err
 	}
 	return append(merged, own...), append(added, own...), nil
 }

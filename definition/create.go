@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -27,7 +26,7 @@ func Create(ctx context.Context, log *deltalog.Log, s *arrow.Schema, o Options) 
 	case err == nil:
 		return false, nil
 	case !errors.Is(err, deltalog.ErrNoTable):
-		return false, errtext.Errorf("definition: %w", err)
+		return false, err
 	}
 	_, created, err = conflict.CreateTable(ctx, log, txn, conflict.CommitOptions{})
 	return created, err

@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -49,7 +48,7 @@ type Options struct {
 var ErrInvalid = errors.New("invalid table definition")
 
 func invalid(format string, args ...any) error {
-	return errtext.Errorf("definition: %w: %w", ErrInvalid, fmt.Errorf(format, args...))
+	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))
 }
 
 const (
@@ -67,7 +66,7 @@ const (
 func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	fields, err := schema.FromArrow(s)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w: %w", ErrInvalid, err)
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if len(fields) == 0 {
 		return nil, invalid("a table has at least one column")
@@ -93,14 +92,14 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 		return nil, err
 	}
 	if m.SchemaString, err = schema.Format(fields); err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	if m.PartitionColumns, err = partitionColumns(fields, o.PartitionBy); err != nil {
 		return nil, err
 	}
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w", err)
+		return nil, err
 	}
 	if err := conflict.CheckMetadata(m, nil); err != nil {
 		return nil, invalid("%w", err)
@@ -118,7 +117,7 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	}
 	p, err := feature.ProtocolFor(m, nil, wanted...)
 	if err != nil {
-		return nil, errtext.Errorf("definition: %w: %w", ErrInvalid, err)
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return append([]action.Action{p}, actions...), nil
 }
@@ -264,7 +263,7 @@ func clustering(t *schema.Table, names []string) (*action.DomainMetadata, error)
 	for _, path := range paths {
 		c, err := t.Lookup(path...)
 		if err != nil {
-			return nil, errtext.Errorf("definition: %w: clustering column: %w", ErrInvalid, err)
+			return nil, fmt.Errorf("%w: clustering column: %w", ErrInvalid, err)
 		}
 		if ok, reason := c.BoundsUsable(); !ok {
 			return nil, invalid("clustering column %s: %s", c, reason)

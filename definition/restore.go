@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -37,7 +36,7 @@ func (d *Draft) Restore(then *deltalog.Head) error {
 	}
 	cluster, err := clusterby.Columns(then.Domains)
 	if err != nil {
-		return errtext.Errorf("definition: %w", err)
+		return err
 	}
 	d.setCluster(cluster)
 	d.describe("RESTORE", nil)

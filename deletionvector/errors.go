@@ -19,9 +19,9 @@ type CorruptError struct {
 
 func (e *CorruptError) Error() string {
 	if e.Path == "" {
-		return fmt.Sprintf("deletionvector: byte %d: %v", e.Offset, e.Err)
+		return fmt.Sprintf("byte %d: %v", e.Offset, e.Err)
 	}
-	return fmt.Sprintf("deletionvector: %s at byte %d: %v", e.Path, e.Offset, e.Err)
+	return fmt.Sprintf("%s at byte %d: %v", e.Path, e.Offset, e.Err)
 }
 
 // Unwrap makes errors.Is match both [ErrCorrupt] and the cause.

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
 
 // A vector file is a version byte followed by one frame per vector. A frame is the blob's size as a big-endian uint32,
@@ -71,13 +72,13 @@ func Load(
 	ctx context.Context, d *action.DeletionVector, numRecords int64, limits Limits, open Opener,
 ) (*Vector, error) {
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("deletionvector: %w", err)
+		return nil, err
 	}
 	if d == nil {
 		return nil, nil
 	}
 	if err := limits.check(d); err != nil {
-		return nil, fmt.Errorf("deletionvector: %w", err)
+		return nil, err
 	}
 	blob, name, err := fetch(ctx, d, open)
 	var v *Vector
@@ -105,14 +106,14 @@ func fetch(ctx context.Context, d *action.DeletionVector, open Opener) (blob []b
 	}
 	f, err := open(ctx, name, absolute)
 	if err != nil {
-		return nil, name, fmt.Errorf("deletionvector: opening %s: %w", name, err)
+		return nil, name, filename.Wrap("opening", name, err)
 	}
 	defer f.Close() // the file was only read, so a failure to close loses nothing
 	if distant, ok := f.(exactReader); ok {
 		f = exactFile{f, distant, ctx}
 	}
 	if blob, err = readFrame(d, f); err != nil && !errors.Is(err, ErrCorrupt) {
-		err = fmt.Errorf("deletionvector: reading %s: %w", name, err)
+		err = filename.Wrap("reading", name, err)
 	}
 	return blob, name, err
 }
@@ -244,7 +245,7 @@ type PackedFile struct {
 // vector is too large for a descriptor.
 func Pack(vectors []*Vector, o PackOptions) ([]PackedFile, []action.DeletionVector, error) {
 	if o.TargetSize < 0 || o.Inline < 0 {
-		return nil, nil, fmt.Errorf("deletionvector: negative pack option: target %d, inline %d",
+		return nil, nil, fmt.Errorf("negative pack option: target %d, inline %d",
 			o.TargetSize, o.Inline)
 	}
 	if o.TargetSize == 0 {
@@ -259,7 +260,7 @@ func Pack(vectors []*Vector, o PackOptions) ([]PackedFile, []action.DeletionVect
 	for i, v := range vectors {
 		blob := v.AppendBlob(nil)
 		if len(blob) > math.MaxInt32-frameOverhead-1 {
-			return nil, nil, fmt.Errorf("deletionvector: vector %d takes %d bytes, more than a descriptor can hold",
+			return nil, nil, fmt.Errorf("vector %d takes %d bytes, more than a descriptor can hold",
 				i, len(blob))
 		}
 		d := action.DeletionVector{SizeInBytes: int32(len(blob)), Cardinality: v.Cardinality()}
@@ -272,11 +273,11 @@ func Pack(vectors []*Vector, o PackOptions) ([]PackedFile, []action.DeletionVect
 		if n == 0 || int64(len(files[n-1].Data)+len(blob)+frameOverhead) > min(o.TargetSize, math.MaxInt32) {
 			id, err := o.NewID()
 			if err != nil {
-				return nil, nil, fmt.Errorf("deletionvector: naming a file: %w", err)
+				return nil, nil, fmt.Errorf("naming a file: %w", err)
 			}
 			path, _, err := relativePath(o.Prefix, id)
 			if err != nil {
-				return nil, nil, fmt.Errorf("deletionvector: %w", err)
+				return nil, nil, err
 			}
 			name = o.Prefix + encodeZ85(id[:])
 			files = append(files, PackedFile{Path: path, Data: []byte{fileVersion}})

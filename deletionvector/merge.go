@@ -68,7 +68,7 @@ func (e *ShrunkError) Error() string {
 	if e.Winner {
 		side = "winner"
 	}
-	return fmt.Sprintf("deletionvector: the %s's vector lacks %d rows of the vector that it replaces", side, e.Count)
+	return fmt.Sprintf("the %s's vector lacks %d rows of the vector that it replaces", side, e.Count)
 }
 
 // Merge combines the deletions of two transactions in one data file, both based on base. winner belongs to the

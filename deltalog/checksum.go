@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
@@ -52,7 +51,7 @@ func (e *ChecksumError) Error() string {
 	if e.Head {
 		from = "what was derived from single commits"
 	}
-	return fmt.Sprintf("deltalog: version %d differs from %s: %s is %s, not %s",
+	return fmt.Sprintf("version %d differs from %s: %s is %s, not %s",
 		e.Version, from, e.Field, e.Got, e.Want)
 }
 
@@ -75,7 +74,7 @@ func (s *Snapshot) checksum(ctx context.Context) (*wholeChecksum, error) {
 func (l *Log) checksum(ctx context.Context, file CommitFile) (*wholeChecksum, error) {
 	data, _, err := l.cached().Get(caching.Listed(ctx, file.Entry), file.Entry.Name, maxChecksumBytes)
 	if err != nil {
-		return nil, errtext.Errorf("deltalog: %w", err)
+		return nil, err
 	}
 	sum, err := parseChecksum(data)
 	if err != nil {
@@ -176,7 +175,7 @@ func (s *Snapshot) Validate(ctx context.Context) error {
 // ValidateHead is like Validate, for a head of the same version that was derived from single commits.
 func (s *Snapshot) ValidateHead(ctx context.Context, h *Head) error {
 	if h.Version != s.Version {
-		return fmt.Errorf("deltalog: a head of version %d doesn't describe version %d", h.Version, s.Version)
+		return fmt.Errorf("a head of version %d doesn't describe version %d", h.Version, s.Version)
 	}
 	return s.compare(ctx, h.checksum(), ChecksumError{Version: s.Version, Head: true})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -33,7 +32,7 @@ func (s *Snapshot) WithCorrection(ctx context.Context, m *Mismatch, read func(*S
 		return m.undecided(err)
 	}
 	if err != nil {
-		return errtext.Errorf("deltalog: %v: %w", m, err)
+		return fmt.Errorf("%v: %w", m, err)
 	}
 	defer right.Close() // only read: nothing is lost when closing fails
 	// The log may have changed, so that right has another start than the replay that has decided.
@@ -53,7 +52,7 @@ func (s *Snapshot) checkRestorable(ctx context.Context, right *Snapshot, m *Mism
 		g.Go(func() error {
 			err := s.log.checkExists(opening, a)
 			if errors.Is(err, logstore.ErrNotFound) || errors.Is(err, action.ErrOutside) {
-				return m.undecided(errtext.Errorf("the checkpoint lacks a file that can't be found: %w", err))
+				return m.undecided(fmt.Errorf("the checkpoint lacks a file that can't be found: %w", err))
 			}
 			return err
 		})
@@ -84,7 +83,7 @@ func (l *Log) checkExists(ctx context.Context, a *action.Add) error {
 	for _, name := range names {
 		f, err := l.store.Open(ctx, name)
 		if err != nil {
-			return errtext.Errorf("deltalog: %w", err)
+			return err
 		}
 		f.Close() // only opened: nothing is lost when closing fails
 	}

@@ -60,7 +60,7 @@ func (m *Mismatch) undecided(detail error) error {
 		moveCheckpoint = "If the checkpoint is wrong and the log has the commits before it, move it out of the log, " +
 			"which discards the files that only it names. "
 	}
-	return fmt.Errorf("deltalog: %v, and %w. Compare the table's rows with their source, and look for a commit up to "+
+	return fmt.Errorf("%v, and %w. Compare the table's rows with their source, and look for a commit up to "+
 		"version %d that was cut off or replaced. Restore such a commit from a backup, which discards nothing. %s"+
 		"To accept the table as it reads now, stop the writers and delete %s/*.crc, which discards the evidence: a "+
 		"vacuum then deletes the data files that the table lacks",
@@ -172,7 +172,7 @@ func (c *comparison) findReference(ctx context.Context, tests []checksumTest) (*
 	}
 	first := tests[0].checksum
 	if len(between(ls.checksums, first.version, first.version)) == 0 { // see [comparison.run]
-		return nil, fmt.Errorf("deltalog: %s: %w", first.name, logstore.ErrNotFound)
+		return nil, fmt.Errorf("%s: %w", first.name, logstore.ErrNotFound)
 	}
 	suspect := c.seg.checkpoint
 	segments, _ := ls.segments(&version) // an error means that there is no segment

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -100,7 +99,7 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 	}
 	t, err := s.checkpoint.Checkpoint.Totals(ctx)
 	if err != nil {
-		return summary{}, errtext.Errorf("deltalog: %w", err)
+		return summary{}, err
 	}
 	size := &Size{t.Files, t.Bytes}
 	return summary{size: size, protocol: s.checkpoint.protocol, metadata: s.checkpoint.metadata}, nil
@@ -111,14 +110,14 @@ func (s *Snapshot) checkpointSummary(ctx context.Context) (summary, error) {
 // are compared unless they are nil, and its other fields are ignored.
 func (l *Log) CompareCheckpoint(ctx context.Context, names []string, found *Head) (Verification, error) {
 	if len(names) == 0 {
-		return Verification{}, errors.New("deltalog: a checkpoint needs at least one file")
+		return Verification{}, errors.New("a checkpoint needs at least one file")
 	}
 	name, ok := checkpoint.ParseName(path.Base(names[0]))
 	if !ok {
-		return Verification{}, fmt.Errorf("deltalog: %s is not the name of a checkpoint", names[0])
+		return Verification{}, fmt.Errorf("%s is not the name of a checkpoint", names[0])
 	}
 	if found == nil || found.Size == nil {
-		return Verification{}, errors.New("deltalog: comparing a checkpoint needs the size of its adds")
+		return Verification{}, errors.New("comparing a checkpoint needs the size of its adds")
 	}
 	seg := &segment{version: name.Version, checkpoint: checkpointSet{version: name.Version, names: names}}
 	stored := summary{size: found.Size, protocol: found.Protocol, metadata: found.Metadata}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -105,7 +104,7 @@ func (l *Log) WriteChecksum(ctx context.Context, h *Head) error {
 	}
 	if err := l.store.PutIfAbsent(ctx, checksumName(h.Version), text); err != nil &&
 		!errors.Is(err, logstore.ErrExists) {
-		return errtext.Errorf("deltalog: %w", err)
+		return err
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"runtime"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -86,7 +84,7 @@ func (l *Log) CommitWith(ctx context.Context, version int64, demand Demand) (*Co
 		})
 	}
 	if err != nil {
-		return nil, nil, errtext.Errorf("deltalog: %w", err)
+		return nil, nil, err
 	}
 	if listed, ok := caching.ListedEntry(ctx, CommitName(version)); ok {
 		if err := l.checkStillListed(ctx, version, listed, entry); err != nil {
@@ -358,7 +356,7 @@ func (c *Commit) Batches(
 ) iter.Seq2[*colstats.Batch, error] {
 	decode := func(ctx context.Context, adds []addText) (*colstats.Batch, error) {
 		if err := ctx.Err(); err != nil {
-			return nil, fmt.Errorf("deltalog: %w", err)
+			return nil, err
 		}
 		b := colstats.NewBuilder(layout, o)
 		defer b.Close()

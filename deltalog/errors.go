@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/sentinel"
 )
 
@@ -33,9 +32,9 @@ type CorruptError struct {
 
 func (e *CorruptError) Error() string {
 	if e.Line == 0 {
-		return fmt.Sprintf("deltalog: %s: %v", e.File, errtext.Cause(e.Err))
+		return fmt.Sprintf("%s: %v", e.File, e.Err)
 	}
-	return fmt.Sprintf("deltalog: %s, line %d: %v", e.File, e.Line, errtext.Cause(e.Err))
+	return fmt.Sprintf("%s, line %d: %v", e.File, e.Line, e.Err)
 }
 
 func (e *CorruptError) Unwrap() error        { return e.Err }
@@ -77,7 +76,7 @@ func (e *GapError) Error() string {
 		}
 		names = append(names, r.String())
 	}
-	return fmt.Sprintf("deltalog: version %d cannot be built: missing commits %s", e.Version, strings.Join(names, ", "))
+	return fmt.Sprintf("version %d cannot be built: missing commits %s", e.Version, strings.Join(names, ", "))
 }
 
 // Is reports whether target is [ErrCorrupt].
@@ -90,7 +89,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("deltalog: no version %d: the log holds %s", e.Version, Range{e.Oldest, e.Newest})
+	return fmt.Sprintf("no version %d: the log holds %s", e.Version, Range{e.Oldest, e.Newest})
 }
 
 // A TimeError reports that the table had no version at some time, that the log no longer shows the version, or that the
@@ -104,10 +103,10 @@ type TimeError struct {
 func (e *TimeError) Error() string {
 	at := e.Time.UTC().Format(time.RFC3339Nano)
 	if !e.Newest.IsZero() {
-		return fmt.Sprintf("deltalog: %s is in the future, so the table's version then is unknown: the newest is of %s",
+		return fmt.Sprintf("%s is in the future, so the table's version then is unknown: the newest is of %s",
 			at, e.Newest.UTC().Format(time.RFC3339Nano))
 	}
-	return fmt.Sprintf("deltalog: no version at %s: the oldest is of %s", at, e.Oldest.UTC().Format(time.RFC3339Nano))
+	return fmt.Sprintf("no version at %s: the oldest is of %s", at, e.Oldest.UTC().Format(time.RFC3339Nano))
 }
 
 // An UnsupportedError reports what a table requires of its readers that this package doesn't support.
@@ -118,9 +117,9 @@ type UnsupportedError struct {
 
 func (e *UnsupportedError) Error() string {
 	if e.ReaderVersion != 0 {
-		return fmt.Sprintf("deltalog: the table needs reader version %d, and this library knows up to %d",
+		return fmt.Sprintf("the table needs reader version %d, and this library knows up to %d",
 			e.ReaderVersion, maxReaderVersion)
 	}
-	return fmt.Sprintf("deltalog: the table needs reader features that this library does not know: %s",
+	return fmt.Sprintf("the table needs reader features that this library does not know: %s",
 		strings.Join(e.Features, ", "))
 }

@@ -74,7 +74,7 @@ func (h *Head) Timestamp() *int64 {
 // shares the result. After fails if the commit isn't the next one, or makes the table unreadable for this package.
 func (h *Head) After(c *Commit) (*Head, error) {
 	if c.Version != h.Version+1 {
-		return nil, fmt.Errorf("deltalog: version %d doesn't follow version %d", c.Version, h.Version)
+		return nil, fmt.Errorf("version %d doesn't follow version %d", c.Version, h.Version)
 	}
 	if c.Protocol != nil {
 		if err := checkReadable(c.Protocol, h.arbitrated); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 )
@@ -98,9 +97,9 @@ func (l *Log) follow(
 	case err != nil:
 		return nil, err
 	case h.Protocol == nil:
-		return nil, fmt.Errorf("deltalog: version %d: %w", seg.version, ErrNoProtocol)
+		return nil, fmt.Errorf("version %d: %w", seg.version, ErrNoProtocol)
 	case h.Metadata == nil:
-		return nil, fmt.Errorf("deltalog: version %d: %w", seg.version, ErrNoMetadata)
+		return nil, fmt.Errorf("version %d: %w", seg.version, ErrNoMetadata)
 	}
 	h.NewestAt, h.listed = seg.newestAt, seg
 	h.arbitrated = l.arbitrated
@@ -133,7 +132,7 @@ func (l *Log) checkpointed(ctx context.Context, set checkpointSet) (*Head, error
 	ctx = caching.Listed(ctx, set.entries...)
 	for text, err := range checkpoint.ReadActions(ctx, l.cached(), set.names, l.o.Checkpoint) {
 		if err != nil {
-			return nil, errtext.Errorf("deltalog: %w", err)
+			return nil, err
 		}
 		a, err := action.Parse(text)
 		if err != nil {

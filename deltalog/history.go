@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"time"
 
@@ -52,7 +51,7 @@ func (l *Log) history(ctx context.Context, yield func(HistoryEntry) bool) error 
 		return err
 	}
 	if len(ls.commits)+len(ls.checkpoints) == 0 {
-		return fmt.Errorf("deltalog: %w", ErrNoTable)
+		return ErrNoTable
 	}
 	line, _ := timelineOf(newest) // wrong properties must not hide the commit that set them
 	times := ls.times(ls.commits)

@@ -189,7 +189,7 @@ func (k *chunker) readCommit(o openCommit) error {
 		n, err := o.reader.Read(c.text[from : from+room])
 		atEnd := err == io.EOF // the error of a closed connection may wrap io.EOF
 		if err != nil && !atEnd {
-			return fmt.Errorf("deltalog: %s: %w", o.name, err) // the store failed, and the commit may be fine
+			return fmt.Errorf("%s: %w", o.name, err) // the store failed, and the commit may be fine
 		}
 		c.text = c.text[:from+n]
 		if err := k.findLines(from, atEnd); err != nil {

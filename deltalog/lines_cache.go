@@ -47,7 +47,7 @@ func (c *commitCache) add(o *openCommit) error {
 	if o.file != nil && o.file.Size() <= c.room {
 		o.text = make([]byte, o.file.Size())
 		if _, err := io.ReadFull(o.reader, o.text); err != nil {
-			return fmt.Errorf("deltalog: %s: %w", o.name, err)
+			return fmt.Errorf("%s: %w", o.name, err)
 		}
 		o.reader = bytes.NewReader(o.text)
 	}

@@ -18,7 +18,7 @@ func (o *openCommit) fingerprint() (ledger.Fingerprint, error) {
 	}
 	hash := xxhash.New()
 	if _, err := io.Copy(hash, logstore.NewReader(o.file)); err != nil {
-		return f, fmt.Errorf("deltalog: %s: %w", o.name, err)
+		return f, fmt.Errorf("%s: %w", o.name, err)
 	}
 	return f.WithText(hash.Sum64()), nil
 }
@@ -31,7 +31,7 @@ func (o *openCommit) checkSame(replayed ledger.Fingerprint) error {
 	}
 	now, err := o.fingerprint()
 	if err == nil && ledger.Compare(replayed, now) != ledger.Same {
-		return fmt.Errorf("deltalog: %s has changed, so take a new snapshot: %w", o.name, ErrReplaced)
+		return fmt.Errorf("%s has changed, so take a new snapshot: %w", o.name, ErrReplaced)
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package deltalog
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"iter"
 
@@ -135,7 +134,7 @@ func (l *Log) openCommit(ctx context.Context, c CommitFile) (openCommit, error) 
 	if c.Entry.Size <= smallCommit && !l.rereads(c) {
 		data, entry, err := l.cached().Get(ctx, o.name, smallCommit)
 		if err != nil {
-			return o, fmt.Errorf("deltalog: %w", err)
+			return o, err
 		}
 		o.entry = entry
 		o.text = data
@@ -144,7 +143,7 @@ func (l *Log) openCommit(ctx context.Context, c CommitFile) (openCommit, error) 
 	}
 	f, err := l.cached().Open(ctx, o.name)
 	if err != nil {
-		return o, fmt.Errorf("deltalog: %w", err)
+		return o, err
 	}
 	o.entry = f.Entry()
 	o.reader, o.file = logstore.NewReader(f), f

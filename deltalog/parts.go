@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -79,7 +78,7 @@ func (l *Log) parts(ctx context.Context, seg *segment, hinted *earlyOpen[*checkp
 	}
 	var err error
 	if p.Checkpoint, err = l.openCheckpoint(ctx, seg.checkpoint, hinted); err != nil {
-		return nil, errtext.Errorf("deltalog: %w", err)
+		return nil, err
 	}
 	if p.Metadata, err = l.metadataOf(ctx, p.Checkpoint, seg.checkpoint); err != nil {
 		return nil, errors.Join(err, p.Close())
@@ -103,7 +102,7 @@ func (l *Log) metadataOf(ctx context.Context, c *checkpoint.Checkpoint, set chec
 		}
 	}
 	if metadata == nil {
-		return nil, fmt.Errorf("deltalog: %s: %w", set.names[0], ErrNoMetadata)
+		return nil, fmt.Errorf("%s: %w", set.names[0], ErrNoMetadata)
 	}
 	return metadata, nil
 }

@@ -70,7 +70,7 @@ func (l *Log) Locate(ctx context.Context, version int64) (Place, error) {
 	newest, _ := ls.newest()
 	switch {
 	case newest < version:
-		return Unclear, fmt.Errorf("deltalog: %s is not in the listing: %w", CommitName(version), logstore.ErrNotFound)
+		return Unclear, fmt.Errorf("%s is not in the listing: %w", CommitName(version), logstore.ErrNotFound)
 	case !ls.hasCommit(version):
 		return Unclear, nil
 	case l.arbitrated || !ls.covers(version): // a catalog accepts no commit twice, and lists no other

@@ -112,7 +112,7 @@ func (l *Log) checkStillListed(ctx context.Context, version int64, listed, read 
 	}
 	place, err := l.Locate(ctx, version)
 	if err == nil && place != InForce {
-		return fmt.Errorf("deltalog: %s was cleaned up and written again: %w", listed.Name, logstore.ErrNotFound)
+		return fmt.Errorf("%s was cleaned up and written again: %w", listed.Name, logstore.ErrNotFound)
 	}
 	return err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -285,7 +284,7 @@ func (l *Log) factsIn(
 	isOther := func(path, _ []byte) bool { return !subjects[fileSubject(string(path))] }
 	for c, err := range s.checkpoint.Checkpoint.Columns(ctx, isOther, storedadds.Identity) {
 		if err != nil {
-			return nil, errtext.Errorf("deltalog: %w", err)
+			return nil, err
 		}
 		for i := range c.Len {
 			has[liveFact(c.ActionKey(i))] = true
@@ -293,7 +292,7 @@ func (l *Log) factsIn(
 	}
 	for r, err := range s.checkpoint.Checkpoint.BriefRemoves(ctx, isOther) {
 		if err != nil {
-			return nil, errtext.Errorf("deltalog: %w", err)
+			return nil, err
 		}
 		has[removalFact(r)] = true
 		has[removedFact(liveFact(r.Key()))] = true

@@ -55,7 +55,7 @@ func checkReadable(p *action.Protocol, arbitrated bool) error {
 				continue
 			}
 			return fmt.Errorf(
-				"deltalog: reader feature %s: %w, and its directory doesn't show which commits count: open it by its "+
+				"reader feature %s: %w, and its directory doesn't show which commits count: open it by its "+
 					"name in the catalog, "+
 					"such as uc://main.sales.orders", name, ErrCatalogManaged)
 		}

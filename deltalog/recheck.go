@@ -3,6 +3,7 @@ package deltalog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -10,7 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -35,7 +35,7 @@ func (l *Log) record(ctx context.Context, ls *listing, from, last int64) error {
 		}
 	}
 	if err := l.recordCommits(ctx, ls); err != nil {
-		return errtext.Errorf("deltalog: comparing a commit with the one that was read: %w", err)
+		return fmt.Errorf("comparing a commit with the one that was read: %w", err)
 	}
 	ls.basis = l.state.Ledger.Basis()
 	ls.basis.Checkpoint = newest

@@ -9,7 +9,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -56,7 +55,7 @@ func (l *Log) checkNotReplaced(
 }
 
 func replaced(version int64) error {
-	return fmt.Errorf("deltalog: the log no longer has version %d as it was read: %w", version, ErrReplaced)
+	return fmt.Errorf("the log no longer has version %d as it was read: %w", version, ErrReplaced)
 }
 
 // compareCommit compares the commit of a head with the one that the log has now.
@@ -138,7 +137,7 @@ func (l *Log) openFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerp
 	}
 	f, _, err := opener.OpenTail(ctx, c.Entry.Name, 1)
 	if err != nil {
-		return ledger.Fingerprint{}, errtext.Errorf("deltalog: %w", err)
+		return ledger.Fingerprint{}, err
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
 	return ledger.OfEntry(f.Entry()), nil
@@ -155,7 +154,7 @@ func (l *Log) listFingerprint(ctx context.Context, c CommitFile) (ledger.Fingerp
 func (l *Log) entryOf(ctx context.Context, name string) (logstore.Entry, error) {
 	f, err := l.store.Open(ctx, name)
 	if err != nil {
-		return logstore.Entry{}, errtext.Errorf("deltalog: %w", err)
+		return logstore.Entry{}, err
 	}
 	defer f.Close() // only read: nothing is lost when closing fails
 	return f.Entry(), nil

@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -85,7 +84,7 @@ func (l *Log) listBetween(ctx context.Context, from, last int64) (*listing, erro
 	}
 	for e, err := range l.store.List(ctx, Dir, after) {
 		if err != nil {
-			return nil, errtext.Errorf("deltalog: listing the log: %w", err)
+			return nil, fmt.Errorf("listing the log: %w", err)
 		}
 		if last < math.MaxInt64 && e.Name > end {
 			break
@@ -241,7 +240,7 @@ func (ls *listing) oldest() int64 {
 func (ls *listing) segments(version *int64) ([]*segment, error) {
 	target, ok := ls.newest()
 	if !ok {
-		return nil, fmt.Errorf("deltalog: %w", ErrNoTable)
+		return nil, ErrNoTable
 	}
 	if version != nil {
 		hasCheckpoint := len(checkpointsBetween(ls.checkpoints, *version, *version)) > 0

@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -66,7 +65,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 	version := o.Version
 	if !o.Time.IsZero() {
 		if version != nil {
-			return nil, errors.New("deltalog: a snapshot takes a version or a time, not both")
+			return nil, errors.New("a snapshot takes a version or a time, not both")
 		}
 		at, err := l.VersionAt(ctx, o.Time)
 		if err != nil {
@@ -89,7 +88,7 @@ func (l *Log) Snapshot(ctx context.Context, o SnapshotOptions) (*Snapshot, error
 		}
 		if err := s.checkStrayRemoves(ctx, seg.newestCheckpoint()); err != nil {
 			s.Close() // err explains more than an error from Close
-			return nil, errtext.Errorf("deltalog: %w", err)
+			return nil, err
 		}
 		return s, nil
 	})
@@ -154,7 +153,7 @@ func listAndBuild[T any](
 	for _, seg := range segments {
 		state, err := build(ctx, seg)
 		if first != nil && errors.Is(err, errStrayRemove) {
-			return state, errtext.Errorf("%w; restore it from a backup: %w", first, err)
+			return state, fmt.Errorf("%w; restore it from a backup: %w", first, err)
 		}
 		if err == nil || !isBadCheckpoint(err) {
 			return state, err
@@ -212,13 +211,13 @@ func (s *Snapshot) open(ctx context.Context, set checkpointSet, hinted *earlyOpe
 	}
 	opened, err := s.log.openCheckpoint(ctx, set, hinted)
 	if err != nil {
-		return errtext.Errorf("deltalog: %w", err)
+		return err
 	}
 	s.checkpoint = &openCheckpoint{Checkpoint: opened, users: 1}
 	s.close = sync.OnceValue(s.checkpoint.end)
 	for text, err := range s.checkpoint.Actions(ctx) {
 		if err != nil {
-			return errtext.Errorf("deltalog: %w", err)
+			return err
 		}
 		a, err := action.Parse(text)
 		if err != nil {
@@ -277,9 +276,9 @@ func (s *Snapshot) advance(seg *segment, t tail) error {
 	case t.err != nil:
 		return t.err
 	case s.Protocol == nil:
-		return fmt.Errorf("deltalog: version %d: %w", s.Version, ErrNoProtocol)
+		return fmt.Errorf("version %d: %w", s.Version, ErrNoProtocol)
 	case s.Metadata == nil:
-		return fmt.Errorf("deltalog: version %d: %w", s.Version, ErrNoMetadata)
+		return fmt.Errorf("version %d: %w", s.Version, ErrNoMetadata)
 	}
 	if s.table == nil || s.Metadata != before {
 		m := s.Metadata

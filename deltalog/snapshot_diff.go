@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // This file finds the files that only one of two snapshots has. It takes up to two bytes of memory for each file of the
@@ -229,7 +228,7 @@ func (m *matching) report(
 func (s *Snapshot) eachAdd(ctx context.Context, visit func(*action.Add)) error {
 	if s.checkpoint != nil {
 		if err := s.eachStoredAdd(ctx, visit); err != nil {
-			return errtext.Errorf("deltalog: %w", err)
+			return err
 		}
 	}
 	for add, err := range committedActions[*action.Add](ctx, s, s.replay.adds) {

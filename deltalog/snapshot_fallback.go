@@ -3,6 +3,7 @@ package deltalog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"path"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A fallback holds a second snapshot of a version, from another checkpoint or from the commits alone. It is opened when
@@ -95,7 +95,7 @@ func (s *Snapshot) fallBack(ctx context.Context, failure error) (*Snapshot, erro
 		return nil, failure
 	}
 	if err != nil {
-		return nil, errtext.Errorf("%w; reading the version without this checkpoint: %w", failure, err)
+		return nil, fmt.Errorf("%w; reading the version without this checkpoint: %w", failure, err)
 	}
 	return spare, nil
 }
@@ -218,7 +218,7 @@ func (s *Snapshot) resume(ctx context.Context, failure error, delivered func(not
 		}
 	})
 	if err != nil {
-		return nil, errtext.Errorf("%w; finding the files that were read before: %w", failure, err)
+		return nil, fmt.Errorf("%w; finding the files that were read before: %w", failure, err)
 	}
 	rest := *spare
 	rest.skip = s.skip

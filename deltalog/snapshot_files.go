@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -62,7 +61,7 @@ func (s *Snapshot) BatchesWith(
 			if err == errStopped {
 				return
 			}
-			s, err = s.resume(ctx, errtext.Errorf("deltalog: %w", err), func(note noteFile) error {
+			s, err = s.resume(ctx, err, func(note noteFile) error {
 				return eachDelivered(ctx, note)
 			})
 			if err != nil {
@@ -238,7 +237,7 @@ func withOwnErrors(removes iter.Seq2[*action.Remove, error]) iter.Seq2[*action.R
 	return func(yield func(*action.Remove, error) bool) {
 		_, err := forward(removes, yield)
 		if err != nil && err != errStopped {
-			yield(nil, errtext.Errorf("deltalog: %w", err))
+			yield(nil, err)
 		}
 	}
 }
@@ -274,7 +273,7 @@ func storedActions[A action.Action](s *Snapshot, lines iter.Seq2[[]byte, error])
 		var none A
 		for text, err := range lines {
 			if err != nil {
-				yield(none, errtext.Errorf("deltalog: %w", err))
+				yield(none, err)
 				return
 			}
 			a, err := parse[A](text)

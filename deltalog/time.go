@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -12,8 +13,8 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -64,7 +65,7 @@ func (l *Log) readInfo(commit logstore.Entry, r io.Reader) (*action.CommitInfo, 
 		case errors.Is(err, action.ErrCorrupt), errors.Is(err, action.ErrLimit):
 			return nil, damaged(l.cached(), commit, text.Line, err)
 		case err != nil:
-			return nil, errtext.Errorf("deltalog: %s: %w", commit.Name, err)
+			return nil, filename.Wrap("reading", commit.Name, err)
 		}
 		if info, ok := a.(*action.CommitInfo); ok {
 			return info, nil
@@ -95,7 +96,7 @@ func (l *Log) VersionAt(ctx context.Context, t time.Time) (int64, error) {
 	all := between(ls.commits, 0, newest.Version)
 	commits := between(all, min(ls.oldest(), newest.Version+1), newest.Version)
 	if len(commits) == 0 {
-		return 0, errors.New("deltalog: no commit is left that could tell the time of a version")
+		return 0, errors.New("no commit is left that could tell the time of a version")
 	}
 	times := ls.times(all)[len(all)-len(commits):]
 	last := newest.Timestamp()
@@ -262,7 +263,7 @@ func timelineOf(h *Head) (line timeline, err error) {
 	} {
 		if text, ok := h.Metadata.Configuration[property]; ok {
 			if *to, err = strconv.ParseInt(text, 10, 64); err != nil {
-				return timeline{}, errtext.Errorf("deltalog: table property %s: %w", property, err)
+				return timeline{}, fmt.Errorf("table property %s: %w", property, err)
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func (s kvStore) List(ctx context.Context, dir, startAfter string) iter.Seq2[Ent
 			}
 			if err == nil && (!strings.HasPrefix(e.Name, prefix) || e.Name <= last || e.ModTime.IsZero()) {
 				err = fmt.Errorf(
-					"logstore: scanning %q returned %q with time %v after %q, which breaks the contract of KV.Scan",
+					"scanning %q returned %q with time %v after %q, which breaks the contract of KV.Scan",
 					prefix, e.Name, e.ModTime, last)
 			}
 			if err != nil {
@@ -69,7 +69,7 @@ func (s kvStore) Get(ctx context.Context, name string, limit int64) ([]byte, Ent
 	}
 	data, e, err := s.kv.Get(ctx, name)
 	if err == nil && int64(len(data)) > limit {
-		return nil, e, fmt.Errorf("logstore: %s has %d bytes, more than %d: %w", name, len(data), limit, ErrTooLarge)
+		return nil, e, fmt.Errorf("%s has %d bytes, more than %d: %w", name, len(data), limit, ErrTooLarge)
 	}
 	return data, e, err
 }

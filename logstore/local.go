@@ -47,9 +47,9 @@ func directoryOf(name string) (string, error) {
 	case name == "":
 		return "", errNoFolder
 	case localpath.IsRemote(name):
-		return "", fmt.Errorf("logstore: %s: %w: open it with cloud.Open", shown, err)
+		return "", fmt.Errorf("%s: %w: open it with cloud.Open", shown, err)
 	case err != nil:
-		return "", fmt.Errorf("logstore: %s: %w", shown, err)
+		return "", fmt.Errorf("%s: %w", shown, err)
 	}
 	return dir, nil
 }
@@ -211,7 +211,7 @@ func (l *Local) Get(ctx context.Context, name string, limit int64) ([]byte, Entr
 	defer f.Close()
 	e := f.Entry()
 	if e.Size > limit {
-		return nil, e, fmt.Errorf("logstore: %s has %d bytes, more than %d: %w", name, e.Size, limit, ErrTooLarge)
+		return nil, e, fmt.Errorf("%s has %d bytes, more than %d: %w", name, e.Size, limit, ErrTooLarge)
 	}
 	data := make([]byte, e.Size)
 	if _, err := io.ReadFull(NewReader(f), data); err != nil {
@@ -366,7 +366,7 @@ func (l *Local) named(name string, mode writeMode, create func() error) error {
 	// Don't retry a failed sync: the system may have dropped the data that it couldn't write, and a second sync would
 	// succeed.
 	if failed := l.syncFolder(folder); failed != nil {
-		return fmt.Errorf("logstore: %s: %w: %w", name, ErrNotDurable, failed)
+		return fmt.Errorf("%s: %w: %w", name, ErrNotDurable, failed)
 	}
 	if err != nil {
 		return l.wrap(name, err)
@@ -515,7 +515,7 @@ func entry(name string, info fs.FileInfo) Entry {
 // wrap is like the function wrap and also recognizes links that leave the root.
 func (l *Local) wrap(name string, err error) error {
 	if errors.Is(err, l.escapes) {
-		return fmt.Errorf("logstore: %s: %w; to allow its target, use option follow of OpenLocal (--also-read)",
+		return fmt.Errorf("%s: %w; to allow its target, use option follow of OpenLocal (--also-read)",
 			name, ErrOutside)
 	}
 	return wrap(name, err)
@@ -526,7 +526,7 @@ func wrap(name string, err error) error {
 	if errors.Is(err, ErrInvalidName) {
 		return err
 	}
-	return fmt.Errorf("logstore: %s: %w", name, cause(err))
+	return fmt.Errorf("%s: %w", name, cause(err))
 }
 
 func cause(err error) error {

@@ -124,7 +124,7 @@ func (r withinSize) ReadAt(p []byte, offset int64) (int, error) {
 // slashes, and contain no empty, "." or ".." element.
 func CheckName(name string) error {
 	if name == "." || !fs.ValidPath(name) {
-		return fmt.Errorf("logstore: %q: %w", name, ErrInvalidName)
+		return fmt.Errorf("%q: %w", name, ErrInvalidName)
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // ErrNotExclusive reports that a store let one name be created twice. Two commits could then take the same version.
@@ -38,20 +37,20 @@ func ProbeThen(ctx context.Context, s Store, dir string, then func()) error {
 
 func probe(ctx context.Context, s Store, name string) error {
 	if err := s.PutIfAbsent(ctx, name, []byte("first")); err != nil {
-		return errtext.Errorf("logstore: probing: %w", err)
+		return fmt.Errorf("probing: %w", err)
 	}
 	switch err := s.PutIfAbsent(ctx, name, []byte("second")); {
 	case err == nil:
-		return fmt.Errorf("logstore: %w", ErrNotExclusive)
+		return ErrNotExclusive
 	case !errors.Is(err, ErrExists):
-		return errtext.Errorf("logstore: probing: %w", err)
+		return fmt.Errorf("probing: %w", err)
 	}
 	data, _, err := s.Get(ctx, name, 64)
 	if err != nil {
-		return errtext.Errorf("logstore: probing: %w", err)
+		return fmt.Errorf("probing: %w", err)
 	}
 	if string(data) != "first" {
-		return fmt.Errorf("logstore: a rejected write replaced the file: %w", ErrNotExclusive)
+		return fmt.Errorf("a rejected write replaced the file: %w", ErrNotExclusive)
 	}
 	return nil
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
@@ -106,7 +105,7 @@ func attemptCheckpoint(
 ) (*Written, error) {
 	s, err := log.Snapshot(ctx, deltalog.SnapshotOptions{Version: o.Version, LowMemory: true})
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
+		return nil, refusal.WithRemedy(err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	ctx, end := labels.Begin(ctx, labels.Checkpoint, "", s.Metadata)
@@ -128,7 +127,7 @@ func attemptCheckpoint(
 		return done, mendHint(ctx, log, s, &done.Findings)
 	}
 	if err := s.CheckKept(ctx, clock(o.Now)); err != nil {
-		return nil, errtext.Errorf("maintenance: no checkpoint: %w", err)
+		return nil, fmt.Errorf("no checkpoint: %w", err)
 	}
 	damaged := log.SharedState().Damaged.Swap(false)
 	form := checkpoint.WriteOptions{Zone: o.Zone, Workers: o.Workers, Progress: o.Progress}
@@ -154,7 +153,7 @@ func attemptCheckpoint(
 		return done, mendHint(ctx, log, s, &done.Findings)
 	}
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", refusal.WithRemedy(err))
+		return nil, refusal.WithRemedy(err)
 	}
 	log.SharedState().Strays.SeeOwnCheckpoint(s.Version)
 	done.Files, done.Bytes = w.last.NumAdds, w.last.SizeInBytes
@@ -180,7 +179,7 @@ func attemptCheckpoint(
 	case refusal.Is(err): // after an error, callers leave out the clean-up
 		done.warnRefused("the checkpoint has no checksum file", err)
 	default:
-		return done, errtext.Errorf("maintenance: version %d got a checkpoint, but no checksum file: %w",
+		return done, fmt.Errorf("version %d got a checkpoint, but no checksum file: %w",
 			s.Version, err)
 	}
 	return done, nil
@@ -250,7 +249,7 @@ func writeVerified(
 				return err
 			}
 			if err := write(s, nil); err != nil { // the checkpoint may exist even so
-				return errtext.Errorf("correcting the log, in which %v: %w", w.Mismatch, err)
+				return fmt.Errorf("correcting the log, in which %v: %w", w.Mismatch, err)
 			}
 			return nil
 		})
@@ -339,7 +338,7 @@ func publish(ctx context.Context, arbiter logstore.Arbiter, version int64) (err 
 			version, newest)
 	}
 	if err != nil {
-		return errtext.Errorf("maintenance: no checkpoint: %w", err)
+		return fmt.Errorf("no checkpoint: %w", err)
 	}
 	return nil
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -105,11 +104,11 @@ type Unused struct {
 // the names in the local folder that it is searching, and about 150 bytes beside the name of each unused file.
 func FindUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (*Unused, error) {
 	if _, ok := log.Guarded().(logstore.Walker); !ok {
-		return nil, errors.New("maintenance: this store can't list the files in subdirectories")
+		return nil, errors.New("this store can't list the files in subdirectories")
 	}
 	u, err := findUnused(ctx, log.Uncached(), o) // a deletion relies on what the store has
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: finding unused files: %w", refusal.WithRemedy(err))
+		return nil, fmt.Errorf("finding unused files: %w", refusal.WithRemedy(err))
 	}
 	return u, nil
 }
@@ -251,7 +250,7 @@ func (u *Unused) Delete(ctx context.Context) (files, bytes int64, err error) {
 		u.partitions.removeEmpty(ctx, u.garbage.store)
 	}
 	if err := refused.after(err); err != nil {
-		return files, bytes, errtext.Errorf("maintenance: deleting unused files: %w", err)
+		return files, bytes, fmt.Errorf("deleting unused files: %w", err)
 	}
 	return files, bytes, nil
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
@@ -41,7 +40,7 @@ func (f *Findings) warn(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	switch {
 	case f.Warning == nil:
-		f.Warning = fmt.Errorf("maintenance: %w: %s", ErrInconsistent, text)
+		f.Warning = fmt.Errorf("%w: %s", ErrInconsistent, text)
 	case !errors.Is(f.Warning, ErrInconsistent):
 		f.Warning = fmt.Errorf("%w; %w: %s", f.Warning, ErrInconsistent, text)
 	case !strings.Contains(f.Warning.Error(), text):
@@ -53,8 +52,8 @@ func (f *Findings) warn(format string, args ...any) {
 func (f *Findings) warnRefused(effect string, cause error) {
 	switch {
 	case f.Warning == nil:
-		f.Warning = errtext.Errorf("maintenance: %s: %w", effect, refusal.Explain(cause))
+		f.Warning = fmt.Errorf("%s: %w", effect, refusal.Explain(cause))
 	case !strings.Contains(f.Warning.Error(), effect):
-		f.Warning = errtext.Errorf("%w; %s: %w", f.Warning, effect, refusal.Explain(cause))
+		f.Warning = fmt.Errorf("%w; %s: %w", f.Warning, effect, refusal.Explain(cause))
 	}
 }

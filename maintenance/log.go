@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -63,7 +62,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	log = log.Uncached() // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, err
 	}
 	ctx, end := labels.Begin(ctx, labels.Cleanup, "", head.Metadata)
 	defer end()
@@ -77,7 +76,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 	}
 	kept, err := property.LogKept(head.Metadata.Configuration)
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, err
 	}
 	now := clock(o.Now)
 	c := &logCleaner{
@@ -92,7 +91,7 @@ func CleanLog(ctx context.Context, log *deltalog.Log, o LogOptions) (*CleanedLog
 		c.cutoff = latest
 	}
 	if err := c.refused.after(c.clean(ctx)); err != nil {
-		return done, errtext.Errorf("maintenance: cleaning the log: %w", err)
+		return done, fmt.Errorf("cleaning the log: %w", err)
 	}
 	return done, nil
 }

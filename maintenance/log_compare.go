@@ -12,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -51,7 +50,7 @@ func (s *stretch) compare(ctx context.Context, log *deltalog.Log, found *Finding
 	s.found = found
 	x := &comparison{stretch: s, seed: maphash.MakeSeed(), inBase: map[uint64]bool{}, suspect: map[uint64]uint64{}}
 	if err := x.run(ctx); err != nil {
-		return errtext.Errorf("comparing the expired commits with a checkpoint: %w", err)
+		return fmt.Errorf("comparing the expired commits with a checkpoint: %w", err)
 	}
 	return nil
 }

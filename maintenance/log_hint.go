@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -25,7 +24,7 @@ func mendHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot, foun
 	case refusal.Is(asRefusal(err)):
 		found.warnRefused("the version has a checkpoint, but _last_checkpoint may be wrong", err)
 	default:
-		return errtext.Errorf("maintenance: checking _last_checkpoint: %w", err)
+		return fmt.Errorf("checking _last_checkpoint: %w", err)
 	}
 	return nil
 }

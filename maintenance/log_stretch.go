@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -125,7 +124,7 @@ func (s *stretch) skipDamage(err error) error {
 		return err
 	}
 	s.altered = nil // the file may have had newer metadata
-	s.found.warn("an expired file of the log is damaged, so no checkpoint was compared with it: %s", errtext.Cause(err))
+	s.found.warn("an expired file of the log is damaged, so no checkpoint was compared with it: %s", err)
 	return nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // These are the highest protocol versions, which list their features by name.
@@ -27,7 +26,7 @@ func checkCleanable(p *action.Protocol, m *action.Metadata) error {
 		return err
 	}
 	if err := property.CheckFor(property.Cleaning, m.Configuration); err != nil {
-		return errtext.Errorf("maintenance: %w", err)
+		return err
 	}
 	return nil
 }
@@ -35,7 +34,7 @@ func checkCleanable(p *action.Protocol, m *action.Metadata) error {
 func checkNoCatalog(p *action.Protocol) error {
 	for _, name := range slices.Concat(p.ReaderFeatures, p.WriterFeatures) {
 		if strings.HasPrefix(name, "catalogManaged") || strings.HasPrefix(name, "catalogOwned") {
-			return fmt.Errorf("maintenance: table feature %s: this is left to the table's catalog: %w",
+			return fmt.Errorf("table feature %s: this is left to the table's catalog: %w",
 				name, deltalog.ErrCatalogManaged)
 		}
 	}
@@ -47,21 +46,21 @@ func checkNoCatalog(p *action.Protocol) error {
 func checkSupported(p *action.Protocol, m *action.Metadata) error {
 	for _, name := range slices.Concat(p.ReaderFeatures, p.WriterFeatures) {
 		if !feature.IsKnown(name) {
-			return fmt.Errorf("maintenance: table feature %s is not known: %w",
+			return fmt.Errorf("table feature %s is not known: %w",
 				name, &deltalog.UnsupportedError{Features: []string{name}})
 		}
 	}
 	if p.MinReaderVersion > maxReaderVersion || p.MinWriterVersion > maxWriterVersion {
-		return fmt.Errorf("maintenance: reader version %d and writer version %d are not known",
+		return fmt.Errorf("reader version %d and writer version %d are not known",
 			p.MinReaderVersion, p.MinWriterVersion)
 	}
 	for name, value := range m.Configuration {
 		switch {
 		case value == "":
 		case name == "delta.coordinatedCommits.commitCoordinator-preview":
-			return fmt.Errorf("maintenance: table property %s: %w", name, deltalog.ErrCatalogManaged)
+			return fmt.Errorf("table property %s: %w", name, deltalog.ErrCatalogManaged)
 		case strings.HasPrefix(name, "delta.redirect"):
-			return fmt.Errorf("maintenance: the table is redirected to another one (table property %s)", name)
+			return fmt.Errorf("the table is redirected to another one (table property %s)", name)
 		}
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -61,7 +60,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 	log = log.Uncached() // a deletion relies on what the store has
 	head, err := log.Head(ctx)
 	if err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, err
 	}
 	ctx, end := labels.Begin(ctx, labels.Cleanup, log.SharedState().Label.Name(), head.Metadata)
 	defer end()
@@ -86,7 +85,7 @@ func Tidy(ctx context.Context, log *deltalog.Log, o TidyOptions) (*Tidied, error
 		err = nil
 	}
 	if err := r.refused.after(err); err != nil {
-		return done, errtext.Errorf("maintenance: deleting expired files: %w", err)
+		return done, fmt.Errorf("deleting expired files: %w", err)
 	}
 	return done, nil
 }
@@ -123,12 +122,12 @@ func newRound(log *deltalog.Log, head *deltalog.Head, o TidyOptions) (*round, er
 		return nil, err
 	}
 	if !head.Metadata.Enabled(property.AutoVacuum) {
-		return nil, fmt.Errorf("maintenance: table property %s is not true: use FindUnused", property.AutoVacuum)
+		return nil, fmt.Errorf("table property %s is not true: use FindUnused", property.AutoVacuum)
 	}
 	logKept, invalidLog := property.LogKept(head.Metadata.Configuration)
 	kept, invalidFiles := filesKept(head.Metadata)
 	if err := errors.Join(invalidLog, invalidFiles); err != nil {
-		return nil, errtext.Errorf("maintenance: %w", err)
+		return nil, err
 	}
 	now := clock(o.Now)
 	if committed := head.Entry.ModTime; committed.Before(now) { // this machine's clock may be ahead of the store's

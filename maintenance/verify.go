@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/internal/store/volume"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -42,7 +41,7 @@ func inspect(
 	case errors.Is(err, checkpoint.ErrCorrupt), errors.Is(err, action.ErrCorrupt):
 		log.SharedState().Damaged.Store(true) // the newest checkpoint may share the damaged sidecar
 		found.warn("%s is damaged, so no deletion relies on it: %s. Run `deltaskip doctor` to check the newest "+
-			"checkpoint", names[0], errtext.Cause(err))
+			"checkpoint", names[0], err)
 		return inspection{}, nil
 	case errors.Is(err, action.ErrLimit):
 		return inspection{}, nil

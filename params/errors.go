@@ -2,8 +2,6 @@ package params
 
 import (
 	"fmt"
-
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A KeyError says why the key of a row can't be used.
@@ -37,7 +35,7 @@ type ChangesError struct {
 }
 
 func (e *ChangesError) Error() string {
-	return fmt.Sprintf("changes of version %d: %v", e.Version, errtext.Cause(e.Err))
+	return fmt.Sprintf("changes of version %d: %v", e.Version, e.Err)
 }
 
 func (e *ChangesError) Unwrap() error { return e.Err }

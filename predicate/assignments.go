@@ -77,7 +77,7 @@ func (p *parameters) assigned(a Assignment, table *schema.Table) (Expr, error) {
 	}
 	sides := []Expr{a.Column, a.Value}
 	if err := p.adaptOperands(sides, table, true); err != nil {
-		return nil, fmt.Errorf("predicate: the parameter for %s: %w", a.Column, err)
+		return nil, fmt.Errorf("the parameter for %s: %w", a.Column, err)
 	}
 	return sides[1], nil
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -29,14 +28,14 @@ func (b *binder) column(e *Column) (Expr, error) {
 	case err == nil:
 		return padded(&Column{Name: c.Path, Col: c}), nil
 	case !errors.As(err, &lookup):
-		return nil, &BindError{Class: "INTERNAL_ERROR", Message: errtext.Cause(err)}
+		return nil, &BindError{Class: "INTERNAL_ERROR", Message: err.Error()}
 	}
 	first := strings.ToLower(e.Name[0])
 	switch parent := lookup.Parent; {
 	case len(lookup.Matches) > 0 && parent == nil:
-		return nil, &BindError{Class: "AMBIGUOUS_REFERENCE", Message: errtext.Cause(err)}
+		return nil, &BindError{Class: "AMBIGUOUS_REFERENCE", Message: err.Error()}
 	case len(lookup.Matches) > 0:
-		return nil, &BindError{Class: "AMBIGUOUS_REFERENCE_TO_FIELDS", Message: errtext.Cause(err)}
+		return nil, &BindError{Class: "AMBIGUOUS_REFERENCE_TO_FIELDS", Message: err.Error()}
 	case parent == nil && first == "_metadata":
 		return metadataColumn(e)
 	case parent == nil && len(e.Name) == 1 && namelessCalls[first]:
@@ -51,9 +50,9 @@ func (b *binder) column(e *Column) (Expr, error) {
 		if len(lookup.Suggestions) == 0 {
 			class = "UNRESOLVED_COLUMN.WITHOUT_SUGGESTION"
 		}
-		return nil, &BindError{Class: class, Message: errtext.Cause(err)}
+		return nil, &BindError{Class: class, Message: err.Error()}
 	case parent.Type.Kind == schema.Struct:
-		return nil, &BindError{Class: "FIELD_NOT_FOUND", Message: errtext.Cause(err)}
+		return nil, &BindError{Class: "FIELD_NOT_FOUND", Message: err.Error()}
 	default:
 		return b.field(&Column{Name: parent.Path, Col: parent}, e.Name[lookup.At:])
 	}

@@ -92,7 +92,7 @@ type BindError struct {
 	Message string
 }
 
-func (e *BindError) Error() string { return "predicate: [" + e.Class + "] " + e.Message }
+func (e *BindError) Error() string { return "[" + e.Class + "] " + e.Message }
 
 // An UnsupportedError means that an expression is valid in Spark, but this engine can't evaluate it. [Bind] never
 // returns it, but makes the expression Opaque. If evaluation returns it, the result is unknown and any value is
@@ -101,4 +101,4 @@ type UnsupportedError struct {
 	Reason string // explanation for users
 }
 
-func (e *UnsupportedError) Error() string { return "predicate: not evaluated: " + e.Reason }
+func (e *UnsupportedError) Error() string { return "not evaluated: " + e.Reason }

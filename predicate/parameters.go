@@ -44,7 +44,7 @@ func (p *parameters) adapted(e Expr, table *schema.Table) (Expr, error) {
 		return e, nil
 	}
 	if err := p.adapt(e, table); err != nil {
-		return nil, fmt.Errorf("predicate: a parameter: %w", err)
+		return nil, fmt.Errorf("a parameter: %w", err)
 	}
 	return e, nil
 }
@@ -95,7 +95,7 @@ func (p *parameters) setValues(args []any) (err error) {
 	p.values = make([]Expr, len(args))
 	for i, arg := range args {
 		if p.values[i], err = p.constant(arg, schema.Type{}, 0); err != nil {
-			return fmt.Errorf("predicate: parameter %d: %w", i+1, err)
+			return fmt.Errorf("parameter %d: %w", i+1, err)
 		}
 	}
 	return nil

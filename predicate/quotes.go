@@ -28,7 +28,7 @@ func CheckQuotes(e Expr, t *schema.Table) (err error) {
 			name = "`" + strings.ReplaceAll(column.Name[0], "`", "``") + "`"
 		}
 		l := e.(*Literal)
-		err = fmt.Errorf("predicate: %w: %s is text in Spark SQL, but a column in other dialects: "+
+		err = fmt.Errorf("%w: %s is text in Spark SQL, but a column in other dialects: "+
 			"write %s for the column, or %s for the text", ErrAmbiguousQuotes, l.text, name, l.Value.SQL())
 		return true
 	})

@@ -3,7 +3,6 @@ package predicate
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,11 +18,11 @@ import (
 // files and rows, but can't tell that a row matches.
 func (s *Statement) WithBatch(batches ...arrow.RecordBatch) (Expr, error) {
 	if len(s.offsets) == 0 {
-		return nil, errors.New("predicate: the statement has no ? for the values of a batch")
+		return nil, errors.New("the statement has no ? for the values of a batch")
 	}
 	tables, err := valueTables(batches, len(s.offsets))
 	if err != nil {
-		return nil, fmt.Errorf("predicate: %w", err)
+		return nil, err
 	}
 	var alternatives []Expr
 	for _, t := range tables {

@@ -66,7 +66,7 @@ type EvalError struct {
 	Message string
 }
 
-func (e *EvalError) Error() string { return "predicate: [" + e.Class + "] " + e.Message }
+func (e *EvalError) Error() string { return "[" + e.Class + "] " + e.Message }
 
 // Compare compares v and w like Spark. Both must have the same type, and neither may be NULL. false is less than true.
 // NaN is equal to itself and greater than any number. -0.0 equals 0.0. Strings and binary values are compared by

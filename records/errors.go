@@ -15,9 +15,9 @@ type ValueError struct {
 
 func (e *ValueError) Error() string {
 	if e.Row < 0 {
-		return fmt.Sprintf("records: column %s: %s", e.Column, e.Reason)
+		return fmt.Sprintf("column %s: %s", e.Column, e.Reason)
 	}
-	return fmt.Sprintf("records: row %d, column %s: %s", e.Row, e.Column, e.Reason)
+	return fmt.Sprintf("row %d, column %s: %s", e.Row, e.Column, e.Reason)
 }
 
 // errorAt returns a fault as an error about a row, or nil for a nil fault.

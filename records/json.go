@@ -70,13 +70,13 @@ func (o JSONOptions) checked() (JSONOptions, error) {
 	_, isUnit := rowbuild.EpochScales[o.EpochUnit]
 	switch {
 	case o.AddColumns && o.IgnoreUnknown:
-		return o, errors.New("records: IgnoreUnknown needs a schema, and excludes AddColumns")
+		return o, errors.New("IgnoreUnknown needs a schema, and excludes AddColumns")
 	case o.EpochUnit != 0 && !isUnit:
-		return o, fmt.Errorf("records: EpochUnit is %s: use 1s, 1ms, 1µs or 1ns", o.EpochUnit)
+		return o, fmt.Errorf("EpochUnit is %s: use 1s, 1ms, 1µs or 1ns", o.EpochUnit)
 	case o.MaxLineBytes < 0 || o.MaxColumns < 0 || o.BatchRows < 0:
-		return o, errors.New("records: MaxLineBytes, MaxColumns and BatchRows can't be negative")
+		return o, errors.New("MaxLineBytes, MaxColumns and BatchRows can't be negative")
 	case o.MaxLineBytes > rowbuild.MaxLineBytes:
-		return o, fmt.Errorf("records: MaxLineBytes is %d, and the most is %d", o.MaxLineBytes, rowbuild.MaxLineBytes)
+		return o, fmt.Errorf("MaxLineBytes is %d, and the most is %d", o.MaxLineBytes, rowbuild.MaxLineBytes)
 	}
 	o.MaxLineBytes = cmp.Or(o.MaxLineBytes, 16<<20)
 	o.MaxColumns = cmp.Or(o.MaxColumns, 4096)
@@ -123,7 +123,7 @@ func (e *LineError) Error() string {
 
 // ErrFull means that a row needs a new batch: call NewBatch, and add the row again. A batch can be full from 128 MiB
 // on. Also, either all or none of its lines have a column that the table can compute: see [JSONBuilder].
-var ErrFull = errors.New("records: the row needs a new batch")
+var ErrFull = errors.New("the row needs a new batch")
 
 // A JSONBuilder collects JSON objects as rows. It is not safe for concurrent use, and needs no Release.
 //
@@ -273,7 +273,7 @@ func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
 		}
 		end = err == io.EOF
 		if err != nil && !end && err != bufio.ErrBufferFull {
-			return fmt.Errorf("records: reading line %d: %w", b.lines+1, err)
+			return fmt.Errorf("reading line %d: %w", b.lines+1, err)
 		}
 		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 		if err = b.Add(line); err == ErrFull {
@@ -303,7 +303,7 @@ func fieldsOf(s *arrow.Schema) ([]*schema.Field, error) {
 	}
 	fields, err := schema.FromArrow(s)
 	if err != nil {
-		return nil, fmt.Errorf("records: %w", err)
+		return nil, err
 	}
 	return fields, nil
 }

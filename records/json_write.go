@@ -49,7 +49,7 @@ func WriteJSON(w io.Writer, batches iter.Seq2[arrow.RecordBatch, error]) error {
 				}
 				if len(text) >= 64<<10 || i == a.Len()-1 {
 					if _, err := w.Write(text); err != nil {
-						return fmt.Errorf("records: %w", err)
+						return err
 					}
 					text = text[:0]
 				}
@@ -118,7 +118,7 @@ func withRows(batch arrow.RecordBatch, use func(*array.Struct) error) error {
 		rows = array.NewStructData(data)
 		return nil
 	}); err != nil {
-		return fmt.Errorf("records: the record batch can't be read: %w", err)
+		return fmt.Errorf("the record batch can't be read: %w", err)
 	}
 	defer rows.Release()
 	return use(rows)

@@ -100,11 +100,11 @@ func rowType(t reflect.Type) (*goType, error) {
 		return g.(*goType), nil
 	}
 	if t.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("records: a row must be a struct, not %s", t)
+		return nil, fmt.Errorf("a row must be a struct, not %s", t)
 	}
 	g := &goType{Type: t, rules: govalue.Of(t), shape: asStruct}
 	if f := g.findFields([]reflect.Type{t}); f != nil && f.Column == "" {
-		return nil, fmt.Errorf("records: %s", f.Reason)
+		return nil, fmt.Errorf("%s", f.Reason)
 	} else if f != nil {
 		return nil, errorAt(f, -1)
 	}

@@ -166,14 +166,14 @@ func (w *rowWriter) batch(rows reflect.Value, from, to, maxBytes int) (arrow.Rec
 	for i := from; i < to && (w.Root.Len%16 != 1 || w.Root.Size() < maxBytes); i++ {
 		row := reflect.Indirect(rows.Index(i))
 		if !row.IsValid() {
-			return nil, fmt.Errorf("records: row %d is nil", i)
+			return nil, fmt.Errorf("row %d is nil", i)
 		}
 		if f := w.row(row); f != nil {
 			return nil, errorAt(f, int64(i))
 		}
 	}
 	if slices.ContainsFunc(w.Root.Children, func(c *rowbuild.Column) bool { return c.Size() >= math.MaxInt32 }) {
-		return nil, errors.New("records: a column has more than the 2 GiB that a batch can hold: use fewer rows")
+		return nil, errors.New("a column has more than the 2 GiB that a batch can hold: use fewer rows")
 	}
 	return w.Flush(nil), nil
 }

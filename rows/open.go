@@ -12,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/internal/store/smallfile"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -50,7 +49,7 @@ func (s Source) Open(ctx context.Context, add *action.Add) (*File, func() error,
 		return nil, nil, unreadable
 	}
 	if err != nil {
-		return nil, nil, errtext.Errorf("rows: %w", err)
+		return nil, nil, err
 	}
 	return &File{Data: data, PartitionValues: add.PartitionValues, Deleted: vector}, data.Close, nil
 }

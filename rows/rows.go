@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -62,7 +61,7 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	if m.program = o.Program; m.program == nil {
 		var err error
 		if m.program, err = vectorized.Compile(reads, vectorized.Options{Workers: 1}); err != nil {
-			return nil, errtext.Errorf("rows: %w", err)
+			return nil, err
 		}
 	}
 	for _, p := range reads {
@@ -87,11 +86,11 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 // bound by itself only if it may match a row.
 func CompileAll(reads *predicate.Alternatives, o Options) (m *Matcher, err error) {
 	if reads.Err != nil {
-		return nil, errtext.Errorf("rows: %w", reads.Err)
+		return nil, reads.Err
 	}
 	if o.Program == nil && reads.Len() > 0 {
 		if o.Program, err = vectorized.CompileAll(reads, vectorized.Options{Workers: 1}); err != nil {
-			return nil, errtext.Errorf("rows: %w", err)
+			return nil, err
 		}
 	}
 	groups := make([]*predicate.Predicate, len(reads.Groups))
@@ -193,7 +192,7 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 		return err
 	})
 	if err != nil {
-		return false, errtext.Errorf("rows: %w", err)
+		return false, err
 	}
 	return may, nil
 }
@@ -242,7 +241,7 @@ func (m *Matcher) EachHit(ctx context.Context, f *File, found func(Hit) error) (
 	}
 	fileRows, err = m.scan(ctx, f, (*scan).mayMatch, func(s *scan, b *block) error { return s.emitHits(b, emit) })
 	if err != nil && stopped == nil {
-		return 0, errtext.Errorf("rows: %w", err)
+		return 0, err
 	}
 	return fileRows, stopped
 }

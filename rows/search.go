@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
@@ -30,12 +29,12 @@ type Search struct {
 // program was compiled with [vectorized.Options].Verdicts. The caller closes the result.
 func (m *Matcher) Search(f *File) (*Search, error) {
 	if m.numReads() != 1 {
-		return nil, fmt.Errorf("rows: a search takes one read, not %d", m.numReads())
+		return nil, fmt.Errorf("a search takes one read, not %d", m.numReads())
 	}
 	x := &Search{s: m.newScan(f)}
 	defer x.s.putBuffers()
 	if err := leaf.Guard(x.open); err != nil {
-		return nil, errtext.Errorf("rows: %w", err)
+		return nil, err
 	}
 	return x, nil
 }
@@ -100,7 +99,7 @@ func (x *Search) Filter(ctx context.Context, rows *datacolumn.Selection, fetched
 		}
 	}
 	if err := leaf.Guard(func() error { return s.filter(ctx, rows, d) }); err != nil {
-		return errtext.Errorf("rows: %w", err)
+		return err
 	}
 	return nil
 }

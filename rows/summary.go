@@ -1,13 +1,14 @@
 package rows
 
 import (
+	"fmt"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -30,7 +31,7 @@ func Summarise(
 ) (groups []int64, summaries []datacolumn.FooterSummary, err error) {
 	s, err := openColumns(f, table, columns, o)
 	if err != nil {
-		return nil, nil, errtext.Errorf("rows: %w", err)
+		return nil, nil, err
 	}
 	defer s.putBuffers()
 	for g := range s.parquet.RowGroups() {
@@ -43,7 +44,7 @@ func Summarise(
 			for j := range summaries {
 				summaries[j].Release()
 			}
-			return nil, nil, errtext.Errorf("rows: column %s: %w", c, err)
+			return nil, nil, fmt.Errorf("column %s: %w", c, err)
 		}
 	}
 	return groups, summaries, nil

@@ -19,9 +19,9 @@ type ArrowError struct {
 
 func (e *ArrowError) Error() string {
 	if e.Type == nil {
-		return fmt.Sprintf("schema: column %s: %s", e.Column, e.Reason)
+		return fmt.Sprintf("column %s: %s", e.Column, e.Reason)
 	}
-	return fmt.Sprintf("schema: column %s: Delta has no type for Arrow's %s: %s", e.Column, e.Type, e.Reason)
+	return fmt.Sprintf("column %s: Delta has no type for Arrow's %s: %s", e.Column, e.Type, e.Reason)
 }
 
 func (e *ArrowError) Unwrap() error { return ErrInvalid }

@@ -23,13 +23,13 @@ func (e *LookupError) Error() string {
 	name := quotePath(e.Path)
 	switch {
 	case len(e.Matches) > 0:
-		return fmt.Sprintf("schema: %s is ambiguous: it may be %s", name, strings.Join(e.Matches, " or "))
+		return fmt.Sprintf("%s is ambiguous: it may be %s", name, strings.Join(e.Matches, " or "))
 	case e.Parent != nil && e.Parent.Type.Kind != Struct:
-		return fmt.Sprintf("schema: %s has no fields: it is a %s", quotePath(e.Parent.Path), e.Parent.Type)
+		return fmt.Sprintf("%s has no fields: it is a %s", quotePath(e.Parent.Path), e.Parent.Type)
 	case len(e.Suggestions) > 0:
-		return fmt.Sprintf("schema: no column %s; did you mean %s?", name, strings.Join(e.Suggestions, ", "))
+		return fmt.Sprintf("no column %s; did you mean %s?", name, strings.Join(e.Suggestions, ", "))
 	}
-	return "schema: no column " + name
+	return "no column " + name
 }
 
 func quotePath(path []string) string {

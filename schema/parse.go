@@ -45,7 +45,7 @@ func (e *ParseError) Error() string {
 	if e.Field != "" {
 		where = "invalid type of field " + strconv.Quote(e.Field) + ": "
 	}
-	text := "schema: " + where + e.Message
+	text := where + e.Message
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}

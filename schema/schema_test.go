@@ -110,11 +110,11 @@ func TestLookupErrors(t *testing.T) {
 		path []string
 		want string
 	}{
-		{[]string{"prise"}, "schema: no column prise; did you mean price, p, s, Dup, dup?"},
-		{[]string{"DUP"}, "schema: DUP is ambiguous: it may be Dup or dup"},
-		{[]string{"s", "x"}, "schema: no column s.x; did you mean `in ner`?"},
-		{[]string{"price", "x"}, "schema: price has no fields: it is a bigint"},
-		{[]string{"s.in ner"}, "schema: no column `s.in ner`; did you mean price, s, Dup, dup, p?"},
+		{[]string{"prise"}, "no column prise; did you mean price, p, s, Dup, dup?"},
+		{[]string{"DUP"}, "DUP is ambiguous: it may be Dup or dup"},
+		{[]string{"s", "x"}, "no column s.x; did you mean `in ner`?"},
+		{[]string{"price", "x"}, "price has no fields: it is a bigint"},
+		{[]string{"s.in ner"}, "no column `s.in ner`; did you mean price, s, Dup, dup, p?"},
 	} {
 		_, err := table.Lookup(tt.path...)
 		var lookup *LookupError

@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/kernel/codeset"
 	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
 	"github.com/deltaskip/deltaskip/internal/run/effort"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -162,8 +161,8 @@ func (r *execution) prepareTest(q *test, c *column, g *register) {
 }
 
 var (
-	errNilBatch    = errors.New("vectorized: the batch is nil")
-	errOtherLayout = errors.New("vectorized: the batch was made for another layout")
+	errNilBatch    = errors.New("the batch is nil")
+	errOtherLayout = errors.New("the batch was made for another layout")
 )
 
 // checkLayout returns an error unless a batch begins with the columns of the program's layout.
@@ -191,7 +190,7 @@ func checkFacts(f *colstats.Facts, c *schema.Column, want arrow.DataType, n int)
 	}
 	for _, bitmap := range [...][]uint64{f.Bounded, f.NoNull, f.AllNull, f.MayNaN} {
 		if bitmap != nil && len(bitmap) < (n+63)/64 {
-			return fmt.Errorf("vectorized: a bitmap of %v has %d words for %d files", f.Column, len(bitmap), n)
+			return fmt.Errorf("a bitmap of %v has %d words for %d files", f.Column, len(bitmap), n)
 		}
 	}
 	if f.Bounded == nil || f.Lower == nil {
@@ -199,7 +198,7 @@ func checkFacts(f *colstats.Facts, c *schema.Column, want arrow.DataType, n int)
 	}
 	for _, b := range [...]arrow.Array{f.Lower, f.Upper} {
 		if want == nil || b == nil || b.Len() < n || !sameType(b.DataType(), want) {
-			return fmt.Errorf("vectorized: the bounds of %v are not %d values of type %v", c, n, want)
+			return fmt.Errorf("the bounds of %v are not %d values of type %v", c, n, want)
 		}
 	}
 	return nil
@@ -431,7 +430,7 @@ func (r *execution) partitions(dst, files []uint64) error {
 			}
 			_, err := read.exact.Eval((*partitionRow)(r))
 			if failed, ok := errors.AsType[*predicate.EvalError](err); ok {
-				return errtext.Errorf("vectorized: partition predicate %s of read %d: %w",
+				return fmt.Errorf("partition predicate %s of read %d: %w",
 					read.exact.Root, read.first, failed)
 			}
 		}

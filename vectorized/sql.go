@@ -1,7 +1,8 @@
 package vectorized
 
 import (
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"fmt"
+
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -16,7 +17,7 @@ func CompileSQL(table *schema.Table, reads []string, o Options) (*Program, error
 	for i, sql := range reads {
 		written, err := predicate.Parse(sql, predicate.ParseOptions{})
 		if err != nil {
-			return nil, errtext.Errorf("vectorized: read %d: %w", i, err)
+			return nil, fmt.Errorf("read %d: %w", i, err)
 		}
 		parsed[i] = predicate.BothQuotings(written, table, predicate.Env{})
 		parsed[i] = predicate.BothOptimizations(parsed[i], table, predicate.Env{})
@@ -27,7 +28,7 @@ func CompileSQL(table *schema.Table, reads []string, o Options) (*Program, error
 	bound := predicate.BindAll(parsed, table, predicate.Env{})
 	for i := 0; bound.Err != nil && i < len(reads); i++ {
 		if err := bound.Read(i).Err; err != nil {
-			return nil, errtext.Errorf("vectorized: read %d: %w", i, err)
+			return nil, fmt.Errorf("read %d: %w", i, err)
 		}
 	}
 	return CompileAll(bound, o)

@@ -2,6 +2,7 @@ package vectorized
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"math/bits"
 	"runtime"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
 
@@ -114,7 +114,7 @@ func (p *Program) first(b *colstats.Batch, zones uint64) (f firstOf, err error) 
 			f.stats.Add(count(w*64+i+1, partition[:w+1], may[:w+1]))
 			path, err := b.Path(file)
 			if err != nil {
-				return f, errtext.Errorf("vectorized: the path of file %d of a batch: %w", file, err)
+				return f, fmt.Errorf("the path of file %d of a batch: %w", file, err)
 			}
 			f.hit = &Hit{Index: int64(file), Path: path}
 			f.hit.Read, _ = r.firstRead(file)

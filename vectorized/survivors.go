@@ -16,7 +16,7 @@ type Survivor struct {
 }
 
 // errStopped ends a scan whose caller needs no more files.
-var errStopped = errors.New("vectorized: stopped")
+var errStopped = errors.New("stopped")
 
 // Survivors yields the files that may match, in log order. It is [Program.Scan], one file at a time. Leaving the loop
 // stops the scan. Iteration ends at the first error, and then any file that was not yielded may match as well.

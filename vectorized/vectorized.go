@@ -10,7 +10,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -40,7 +39,7 @@ type Options struct {
 
 // ErrNoReads is returned by [Compile] if there are no reads. The caller must distinguish between reading nothing and
 // reading the whole table: a nil predicate reads the whole table.
-var ErrNoReads = errors.New("vectorized: no reads to compile")
+var ErrNoReads = errors.New("no reads to compile")
 
 // A PanicError reports a panic in this package or in a source. It is a bug, and means that nothing is proven.
 type PanicError struct {
@@ -48,7 +47,7 @@ type PanicError struct {
 	Stack []byte
 }
 
-func (e *PanicError) Error() string { return fmt.Sprintf("vectorized: panic: %v", e.Value) }
+func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
 
 func recoverTo(err *error) {
 	if v := recover(); v != nil {
@@ -98,7 +97,7 @@ func CompileAll(reads *predicate.Alternatives, o Options) (p *Program, err error
 		return nil, ErrNoReads
 	}
 	if reads.Err != nil {
-		return nil, errtext.Errorf("vectorized: %w", reads.Err)
+		return nil, reads.Err
 	}
 	c := newCompiler()
 	c.table, c.given = reads.Table, reads
@@ -224,7 +223,7 @@ func (p *Program) EvalEach(dst [][]uint64, b *colstats.Batch, s *Scratch) (err e
 		return err
 	}
 	if n := p.numReads(); len(dst) < n {
-		return fmt.Errorf("vectorized: dst has %d bitmaps for %d reads: pass one for each read", len(dst), n)
+		return fmt.Errorf("dst has %d bitmaps for %d reads: pass one for each read", len(dst), n)
 	}
 	r := &s.run
 	words := (r.n + 63) / 64
@@ -288,7 +287,7 @@ func (p *Program) Verdicts(dst []Verdict, b *colstats.Batch, s *Scratch) (err er
 		return err
 	}
 	if len(dst) < b.Len() {
-		return fmt.Errorf("vectorized: dst has %d verdicts for %d files: pass one for each file", len(dst), b.Len())
+		return fmt.Errorf("dst has %d verdicts for %d files: pass one for each file", len(dst), b.Len())
 	}
 	for i := range b.Len() {
 		dst[i] = r.Verdict(i)

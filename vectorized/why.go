@@ -36,7 +36,7 @@ func (p *Program) Why(b *colstats.Batch, file int) (reason Reason, ok bool, err 
 		return Reason{}, true, err
 	}
 	if file < 0 || file >= b.Len() {
-		return Reason{}, true, fmt.Errorf("vectorized: a batch of %d files has no file %d", b.Len(), file)
+		return Reason{}, true, fmt.Errorf("a batch of %d files has no file %d", b.Len(), file)
 	}
 	read, in := r.firstRead(file)
 	if read < 0 {

@@ -132,7 +132,7 @@ func (p *Program) zonesOf(z *colstats.Zones) (may []uint64) {
 	return append(may, 0)
 }
 
-var errNilZones = errors.New("vectorized: the zone map is nil: make it from batches with Program.Layout")
+var errNilZones = errors.New("the zone map is nil: make it from batches with Program.Layout")
 
 // candidateOut is the result for a candidate.
 type candidateOut[T any] struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/upkeep"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -24,7 +24,7 @@ const checkpointCheck = "checkpoint"
 func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (Finding, bool) {
 	damaged, damage := openNewest(ctx, log)
 	if damage != nil && !isDamage(damage) {
-		return Finding{checkpointCheck, Skipped, "it was not read: " + errtext.Cause(damage)}, true
+		return Finding{checkpointCheck, Skipped, "it was not read: " + damage.Error()}, true
 	}
 	var mismatch *deltalog.Mismatch
 	err := s.WithFallback(ctx, func(s *deltalog.Snapshot) error {
@@ -42,24 +42,24 @@ func examineCheckpoint(ctx context.Context, log *deltalog.Log, s *deltalog.Snaps
 		detail = fmt.Sprintf("%v. The checkpoint is wrong, so readers miss rows: %s. Changes since that checkpoint "+
 			"have missed these rows, too", mismatch, remedy(mismatch.Checkpoint))
 	case errors.Is(err, deltalog.ErrMismatch):
-		detail = "maintenance has stopped: " + errtext.Cause(err)
+		detail = "maintenance has stopped: " + err.Error()
 	case err == nil && damage != nil && len(damaged) == 0:
-		detail = errtext.Cause(damage) + ". Other files of the log can replace it"
+		detail = damage.Error() + ". Other files of the log can replace it"
 	case err == nil && damage != nil:
 		others := "Other"
 		if hasOlderFiles(ctx, log, damaged) {
 			others = "Older"
 		}
 		detail = fmt.Sprintf("%s. %s files of the log can replace it: %s",
-			errtext.Cause(damage), others, remedy(damaged...))
+			damage, others, remedy(damaged...))
 	case errors.Is(err, checkpoint.ErrCorrupt), inCheckpoint && errors.Is(err, logstore.ErrNotFound):
-		detail = errtext.Cause(err) + ": restore the file from a backup"
+		detail = err.Error() + ": restore the file from a backup"
 	case mismatch != nil:
 		detail = fmt.Sprintf("%v. The checksum file is wrong, as after a file was added or removed twice. No row is "+
 			"lost, but Spark may refuse to write checkpoints: stop the writers, and run `deltaskip checkpoint`. If "+
 			"the newest version has one already, first make any commit", mismatch)
 	case err != nil:
-		return Finding{checkpointCheck, Skipped, "it was not read to its end: " + errtext.Cause(err)}, true
+		return Finding{checkpointCheck, Skipped, "it was not read to its end: " + err.Error()}, true
 	}
 	return Finding{checkpointCheck, Warning, detail}, detail != ""
 }
@@ -75,7 +75,7 @@ func examineHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (
 // examineUnopened looks for the cause of a snapshot's failure in the newest checkpoint.
 func examineUnopened(ctx context.Context, log *deltalog.Log) (Finding, bool) {
 	damaged, err := openNewest(ctx, log)
-	detail := errtext.Cause(err) + ": restore the file from a backup"
+	detail := err.Error() + ": restore the file from a backup"
 	switch {
 	case !errors.Is(err, errIncomplete): // snapshots have tried the other files after any other damage
 	case hasOlderFiles(ctx, log, damaged):
@@ -138,7 +138,7 @@ func openNewest(ctx context.Context, log *deltalog.Log) (damaged []string, damag
 		file := names[0]
 		err := open(ctx, log.Guarded(), names, several)
 		if err != nil && !strings.Contains(err.Error(), file) { // such as an error about a sidecar
-			err = errtext.Errorf("%s: %w", file, err)
+			err = filename.Wrap("reading", file, err)
 		}
 		if err != nil && !isDamage(err) {
 			return nil, err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -50,7 +49,7 @@ func lineError(err error) error {
 		if strings.HasPrefix(bad.Reason, "the line is longer than the limit") {
 			bad.Reason += ": " + limitAdvice
 		}
-		return errors.New(withFlags.Replace(errtext.Cause(bad)))
+		return errors.New(withFlags.Replace(bad.Error()))
 	}
 	return err
 }

@@ -1,12 +1,12 @@
 package claims
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
@@ -35,7 +35,7 @@ func (l *Line) Refused(cost string, err error) bool {
 		return true
 	}
 	if _, told := l.refusals.LoadOrStore(cost, true); !told && l.report != nil {
-		l.report(errtext.Errorf("%s: %s: %w", cost, Remedy, err))
+		l.report(fmt.Errorf("%s: %s: %w", cost, Remedy, err))
 	}
 	return true
 }

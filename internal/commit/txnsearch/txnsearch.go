@@ -5,10 +5,10 @@ package txnsearch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -58,7 +58,7 @@ func Find(
 	next := 0
 	for c, err := range ordered.Map(ctx, max(o.Workers, 1), ordered.Items(versions), read, nil) {
 		if err != nil {
-			return nil, errtext.Errorf("conflict: looking for transaction %s: %w", txnID, err)
+			return nil, fmt.Errorf("looking for transaction %s: %w", txnID, err)
 		}
 		version := versions[next]
 		next++
@@ -77,7 +77,7 @@ func Find(
 		}
 		inForce, err := IsInForce(ctx, log, version)
 		if err != nil {
-			return nil, errtext.Errorf("conflict: looking for transaction %s: %w", txnID, err)
+			return nil, fmt.Errorf("looking for transaction %s: %w", txnID, err)
 		}
 		if inForce {
 			s.Commit = c
@@ -109,7 +109,7 @@ func (s *Result) extend(ctx context.Context, log *deltalog.Log, to *int64) error
 			return nil
 		}
 		if err != nil {
-			return errtext.Errorf("conflict: looking for version %d: %w", s.To+1, err)
+			return fmt.Errorf("looking for version %d: %w", s.To+1, err)
 		}
 		if err := f.Close(); err != nil {
 			return err

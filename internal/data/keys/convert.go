@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -79,7 +78,7 @@ func FromBatch(
 		converted, err := convertGiven(c, batch.Column(i), gate, mem)
 		if err != nil {
 			datacolumn.Release(values)
-			return nil, nil, errtext.Errorf("column %s: %w", c, err)
+			return nil, nil, fmt.Errorf("column %s: %w", c, err)
 		}
 		values = append(values, converted)
 	}

@@ -2,13 +2,13 @@ package fileindex
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync/atomic"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -106,7 +106,7 @@ func listingFailure(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errtext.Errorf("finding the files: %w", err)
+	return fmt.Errorf("finding the files: %w", err)
 }
 
 // A lease is memory that a follower keeps. The zero lease has none.

@@ -80,7 +80,8 @@ func (g *generation) find(ctx context.Context, q query) (a answer, err error) {
 	if q.Number < v.oldest || q.Number > v.head.Version || m == nil || m.ID != q.TableID {
 		return answer{}, errVersion
 	}
-	return q.finder.find(ctx, pinnedQuery{g: g, view: v, number: g.selections.Add(1), version: q.Number, program: q.program})
+	pinned := pinnedQuery{g: g, view: v, number: g.selections.Add(1), version: q.Number, program: q.program}
+	return q.finder.find(ctx, pinned)
 }
 
 // overflows reports whether the view has no room for some commits up to the version.

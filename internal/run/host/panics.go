@@ -15,9 +15,9 @@ type PanicError struct {
 
 func (e *PanicError) Error() string {
 	if e.Stack == "" {
-		return fmt.Sprintf("conflict: panic: %v", e.Value)
+		return fmt.Sprintf("panic: %v", e.Value)
 	}
-	return fmt.Sprintf("conflict: panic: %v\n\n%s", e.Value, e.Stack)
+	return fmt.Sprintf("panic: %v\n\n%s", e.Value, e.Stack)
 }
 
 // IsPanic reports whether an error is or wraps a [*PanicError].

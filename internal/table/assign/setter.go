@@ -3,6 +3,7 @@ package assign
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -43,12 +43,12 @@ func (s *Setter) Prepare(table *schema.Table, env predicate.Env) error {
 		syntax.Message = "an update computes one value from each row, so it can't use a window function"
 	}
 	if err != nil {
-		return errtext.Errorf("the assignments: %w", err)
+		return fmt.Errorf("the assignments: %w", err)
 	}
 	b := &binder{table: table, env: env}
 	for _, a := range list {
 		if err := b.add(a); err != nil {
-			return errtext.Errorf("the new value of %s: %w", a.Column, err)
+			return fmt.Errorf("the new value of %s: %w", a.Column, err)
 		}
 	}
 	s.table = table

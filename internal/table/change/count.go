@@ -6,14 +6,14 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
 
 // liveRows returns the number of rows of a file that aren't deleted, as a change with the given marks counts them.
 func (v *View) liveRows(ctx context.Context, f File, marks Marks) (int64, error) {
 	n, err := v.fileRows(ctx, f, marks, deletedRows(f)+1)
 	if err != nil {
-		return 0, errtext.Errorf("%s: %w", f.Path, err)
+		return 0, filename.Wrap("reading", f.Path, err)
 	}
 	return n - deletedRows(f), nil
 }

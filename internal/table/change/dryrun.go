@@ -13,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/marks"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -215,7 +214,7 @@ func (d *dryRun) check(ctx context.Context, files []TriedFile) error {
 	}
 	if err := d.size.Err(); err != nil {
 		ofAllFiles := d.checkRemoves(ctx) // tells the user how far to raise the limit
-		return cmp.Or(ofAllFiles, errtext.Errorf("deltaskip: %w", err))
+		return cmp.Or(ofAllFiles, err)
 	}
 	txn.ConfirmPaths(paths...)
 	return d.table.Validate(ctx, &txn)

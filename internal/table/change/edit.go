@@ -9,7 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -68,7 +68,7 @@ func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	}
 	if err != nil {
 		x.discard(e.copies)
-		return nil, errtext.Errorf("%s: %w", f.Path, err)
+		return nil, filename.Wrap("reading", f.Path, err)
 	}
 	return e, x.addEdit(ctx, e)
 }

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -57,7 +57,7 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 		write = x.changeDataOfFiles
 	}
 	if err := write(ctx, files, feed); err != nil {
-		return errtext.Errorf("writing change data: %w", err)
+		return fmt.Errorf("writing change data: %w", err)
 	}
 	if x.changeData, err = feed.files.Close(); err != nil {
 		return err

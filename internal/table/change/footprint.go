@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -79,12 +78,8 @@ func (r *request) writePrint(v *View) *footprint {
 func (f *footprint) addWrites(r *request) error {
 	m := &merge{view: f.view, mem: overlay.Memory}
 	defer m.release()
-	if err := m.findKeyColumns(r); err != nil {
-		return err
-	}
-	m.keys = keys.NewSet(m.keyColumns, int(r.batch.NumRows()))
-	one := &member{request: r, merge: m}
-	if err := one.admit(); err != nil {
+	one, err := m.admitAlone(r)
+	if err != nil {
 		return err
 	}
 	chosen, err := overlay.ByKeys(m.keyColumns, one.keys)

@@ -15,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/kernel/radix"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -101,7 +100,7 @@ func (m *member) plainColumn(batch arrow.RecordBatch, name string) (arrow.Array,
 		return nil, err
 	}
 	if a, err = datacolumn.Plain(a, m.merge.mem); err != nil {
-		return nil, errtext.Errorf("column %s: %w", name, err)
+		return nil, fmt.Errorf("column %s: %w", name, err)
 	}
 	m.merge.own(a)
 	return a, nil
@@ -138,7 +137,7 @@ func (m *member) findOrder() (err error) {
 			m.order, err = m.storedForm(c, m.order)
 		}
 		if err != nil {
-			return errtext.Errorf("KeepNewer compares rows by the column OrderBy: %w", err)
+			return fmt.Errorf("KeepNewer compares rows by the column OrderBy: %w", err)
 		}
 	case m.order.DataType().ID() == arrow.TIMESTAMP: // any unit will do, and nanoseconds must not be lost
 		m.orderType = schema.Type{Kind: schema.Timestamp}
@@ -147,12 +146,12 @@ func (m *member) findOrder() (err error) {
 		field := arrow.Field{Name: m.o.OrderBy, Type: m.order.DataType(), Nullable: true}
 		fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{field}, nil))
 		if err != nil {
-			return errtext.Errorf("OrderBy: %w", err)
+			return fmt.Errorf("OrderBy: %w", err)
 		}
 		m.orderType = fields[0].Type
 	}
 	if m.order, err = keys.Convert(m.order, m.orderType, m.merge.mem); err != nil {
-		return errtext.Errorf("OrderBy: %w", err)
+		return fmt.Errorf("OrderBy: %w", err)
 	}
 	m.merge.own(m.order)
 	return nil
@@ -187,7 +186,7 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		}
 		converted, err := keys.Convert(stored, c.Type, m.merge.mem)
 		if err != nil {
-			return nil, errtext.Errorf("key column %s: %w", c, err)
+			return nil, fmt.Errorf("key column %s: %w", c, err)
 		}
 		m.merge.own(converted)
 		if misfit != nil && m.kind != deleteKeys { // for a delete, a key that can't be stored just equals no row

@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/load"
 	"github.com/deltaskip/deltaskip/rows"
@@ -151,7 +150,7 @@ func (m *merge) findKeyColumns(r *request) error {
 			if _, lacking := columnOf(r.batch, name); lacking != nil {
 				return lacking
 			}
-			return errtext.Errorf("key column: %w", err)
+			return fmt.Errorf("key column: %w", err)
 		}
 		m.keyColumns = append(m.keyColumns, c)
 	}

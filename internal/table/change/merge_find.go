@@ -16,7 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
 
 // An oldRow is a row of the table that has one of the keys.
@@ -81,7 +81,7 @@ func (f *foundRows) values(number int32) place {
 func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
 	matches, fileRows, err := m.search.Live(ctx, f.Add)
 	if err != nil {
-		return Marks{}, errtext.Errorf("searching %s: %w", f.Path, err)
+		return Marks{}, filename.Wrap("searching", f.Path, err)
 	}
 	old := make([]oldRow, len(matches))
 	for i, match := range matches {

@@ -3,6 +3,7 @@ package change
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -13,8 +14,8 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -134,7 +135,7 @@ func (x *execution) writeVectors(ctx context.Context, files []File) error {
 	}
 	err = eachFile(ctx, maxOpenFiles, packed, func(ctx context.Context, f deletionvector.PackedFile) error {
 		if err := sink.Put(ctx, x.store, f.Path, f.Data); err != nil {
-			return errtext.Errorf("writing deletion vectors to %s: %w", f.Path, err)
+			return filename.Wrap("writing deletion vectors to", f.Path, err)
 		}
 		return nil
 	})
@@ -268,7 +269,7 @@ func (x *execution) cleanUp(ctx context.Context) {
 		failedFiles := datafile.Delete(ctx, store, files...)
 		_ = deleting.Wait()
 		if err := errors.Join(failedFiles, errors.Join(failed...)); err != nil {
-			table.Report(errtext.Errorf("deleting files that were not committed: %w", err))
+			table.Report(fmt.Errorf("deleting files that were not committed: %w", err))
 		}
 	})
 }

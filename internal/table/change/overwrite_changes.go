@@ -16,7 +16,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -103,7 +102,7 @@ func (x *execution) checkSameRows(
 		return notCommitted(ctx)
 	case err != nil:
 		kind = conflict.ConcurrentWrite
-		what = fmt.Sprintf("may %s (%s)", what, errtext.Cause(err))
+		what = fmt.Sprintf("may %s (%s)", what, err)
 	case kind == 0:
 		return nil
 	}

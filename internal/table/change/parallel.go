@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
@@ -180,7 +180,7 @@ func enter(
 func (v *View) enterReading(ctx context.Context, f *action.Add) (_ rows.Source, leave func(), _ error) {
 	source, leave, err := enter(ctx, memoryOf(ctx).reading, v.Source, f, datacolumn.DecodingBytes(f, v.Schema.Fields))
 	if err != nil {
-		err = errtext.Errorf("reading %s: %w", f.Path, err)
+		err = filename.Wrap("reading", f.Path, err)
 	}
 	return source, leave, err
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -143,7 +143,7 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 	weight := func(f postponedFile) int64 { return datacolumn.CopyingBytes(f.Add, x.store) }
 	return eachInBudget(ctx, x, files, weight, func(ctx context.Context, f postponedFile) error {
 		if err := x.rewrite(ctx, f.File, f.edit, Marks{}, nil); err != nil {
-			return errtext.Errorf("%s: %w", f.Path, err)
+			return filename.Wrap("reading", f.Path, err)
 		}
 		if !f.counted {
 			progress.report(ctx, f.edit)

@@ -131,7 +131,7 @@ func afterConflicts(earlier []*conflict.Conflict, r Result) Result {
 }
 
 // ErrNotShared is returned by [Queue.Append]. Nothing was written.
-var ErrNotShared = errors.New("change: the rows share no version with a change")
+var ErrNotShared = errors.New("the rows share no version with a change")
 
 // Append returns [ErrNotShared], so the caller appends the rows itself. Streams may skip a version that changes rows,
 // and would then miss the appended ones.

@@ -14,8 +14,8 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
@@ -35,7 +35,7 @@ func (s *Sandbox) newFilesFor(ctx context.Context, reads []conflict.Read) ([]Fil
 	}
 	matches, err := s.newFiles.Select(ctx, program)
 	if err != nil {
-		return nil, errtext.Errorf("selecting among the transaction's own files: %w", err)
+		return nil, fmt.Errorf("selecting among the transaction's own files: %w", err)
 	}
 	files := make([]File, len(matches))
 	for i, m := range matches {
@@ -135,7 +135,7 @@ func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File
 		return err
 	})
 	if err != nil {
-		return nil, errtext.Errorf("combining the transaction's small files: %w", err)
+		return nil, fmt.Errorf("combining the transaction's small files: %w", err)
 	}
 	return x.begin(ctx)
 }
@@ -183,7 +183,7 @@ func (x *execution) copyTogether(ctx context.Context, files []File) ([]*action.A
 	}
 	for _, f := range files {
 		if err := copyRows(f); err != nil {
-			return nil, errtext.Errorf("%s: %w", f.Path, err)
+			return nil, filename.Wrap("reading", f.Path, err)
 		}
 	}
 	return w.Close()

@@ -11,8 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -108,7 +108,7 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Row
 			return nil
 		})
 		if err != nil {
-			return Marks{}, errtext.Errorf("searching %s: %w", f.Path, err)
+			return Marks{}, filename.Wrap("searching", f.Path, err)
 		}
 		fileRows = cmp.Or(counted, fileRows)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -97,7 +97,7 @@ func (l *locator) fetch(ctx context.Context, parts []filePart, room *room) (all 
 	err = eachFile(ctx, atOnce, parts, func(ctx context.Context, part filePart) error {
 		some, err := l.fetchPart(ctx, part, room)
 		if err != nil {
-			return errtext.Errorf("searching %s: %w", part.Path, err)
+			return filename.Wrap("searching", part.Path, err)
 		}
 		mu.Lock()
 		defer mu.Unlock()

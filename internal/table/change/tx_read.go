@@ -88,7 +88,7 @@ type reply struct {
 // read records a query, and chooses how to answer it.
 func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err error) {
 	if q.Version != nil || !q.Time.IsZero() {
-		return r, errors.New("deltaskip: a transaction reads its own version: use Table.Scan for others")
+		return r, errors.New("a transaction reads its own version: use Table.Scan for others")
 	}
 	next := func(live.Version) scan.Query { return q }
 	if counts {

@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -115,7 +115,7 @@ func (tx *Tx) Update(ctx context.Context, where string, set Setter, args []any) 
 			return e, Result{}, err
 		}
 		if e.New, err = tx.updated(ctx, e.Old, set); err != nil {
-			return e, Result{}, errtext.Errorf("updating rows: %w", err)
+			return e, Result{}, fmt.Errorf("updating rows: %w", err)
 		}
 		return e, Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}, nil
 	}

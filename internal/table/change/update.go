@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
 
 // Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema.
@@ -43,7 +43,7 @@ func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
 	for i, a := range row.Columns() {
 		var err error
 		if columns[i], err = datacolumn.Repeat(a, int(n), memory.DefaultAllocator); err != nil {
-			return nil, errtext.Errorf("column %s: %w", fields[i].Name, err)
+			return nil, fmt.Errorf("column %s: %w", fields[i].Name, err)
 		}
 		fields[i].Type = columns[i].DataType()
 	}
@@ -93,7 +93,7 @@ func (u *update) find(ctx context.Context, v *View, f File, replacements *replac
 			updated.Release()
 		}
 		if err != nil {
-			return marks, errtext.Errorf("updating rows of %s: %w", f.Path, err)
+			return marks, filename.Wrap("updating rows of", f.Path, err)
 		}
 	}
 	if marks.All { // partition values may have decided, without the footer

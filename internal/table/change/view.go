@@ -8,7 +8,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -74,7 +73,7 @@ func (v *View) at(txn *conflict.Transaction) *View {
 
 // ErrAppendOnly is returned for a change that would delete or replace rows of a table with delta.appendOnly.
 var ErrAppendOnly = errors.New(
-	"change: the table is append-only: to delete or change rows, set table property delta.appendOnly to false first")
+	"the table is append-only: to delete or change rows, set table property delta.appendOnly to false first")
 
 func (v *View) appendOnly() bool { return v.Txn.Metadata.Enabled("delta.appendOnly") }
 
@@ -97,7 +96,7 @@ func (v *View) Bind(read conflict.Read) (bound *predicate.Predicate, err error) 
 		bound, err = predicate.Bind(e, v.Schema, v.Txn.Env)
 	}
 	if err != nil {
-		return nil, errtext.Errorf("the predicate %q: %w", shortened(read.String()), err)
+		return nil, fmt.Errorf("the predicate %q: %w", shortened(read.String()), err)
 	}
 	return bound, nil
 }
@@ -114,7 +113,7 @@ func exprOf(read conflict.Read) (predicate.Expr, error) {
 func (v *View) parse(sql string, args []any) (conflict.Read, error) {
 	e, err := predicate.ParseWith(sql, args, v.Schema)
 	if err != nil {
-		return conflict.Read{}, errtext.Errorf("the predicate %q: %w", shortened(sql), err)
+		return conflict.Read{}, fmt.Errorf("the predicate %q: %w", shortened(sql), err)
 	}
 	return conflict.Read{Expr: e}, nil
 }

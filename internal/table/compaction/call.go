@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -20,7 +20,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 	if !o.DryRun {
 		place, err := t.AwaitPlace(ctx, budget.Job{Manual: true})
 		if err != nil {
-			return Result{Version: -1}, errtext.Errorf("compacting the table: %w", err)
+			return Result{Version: -1}, fmt.Errorf("compacting the table: %w", err)
 		}
 		defer place.Release()
 		c.place = place

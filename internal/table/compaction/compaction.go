@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,7 +21,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -141,7 +141,7 @@ func (c *compactor) run(ctx context.Context, work func(context.Context) error) (
 		return work(ctx)
 	})
 	if err != nil {
-		err = errtext.Errorf("compacting the table: %w", err)
+		err = fmt.Errorf("compacting the table: %w", err)
 	}
 	return c.result, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 )
 
@@ -65,7 +65,7 @@ func (x *exclusions) add(s subject, room int64, err error) {
 	}
 	x.all[s] = e
 	if x.report == nil && (!known || time.Since(x.reported) >= maxErrorPause) {
-		x.report = errtext.Errorf("compacting the table: %w", err)
+		x.report = fmt.Errorf("compacting the table: %w", err)
 		x.reported = time.Now()
 	}
 }
@@ -220,7 +220,7 @@ func (c *compactor) findDoubted(ctx context.Context, groups []*group) error {
 
 func (c *compactor) excludeRefused(g *group, err error) {
 	const text = "the partition of %s is left out for now: let this user read and write its directory: %w"
-	c.excluded.add(subject{partition: g.partition}, 0, errtext.Errorf(text, g.sources[0].Path, err))
+	c.excluded.add(subject{partition: g.partition}, 0, fmt.Errorf(text, g.sources[0].Path, err))
 	c.setbacks.refused.Store(true)
 }
 

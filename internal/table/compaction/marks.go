@@ -7,7 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
 )
@@ -162,7 +162,7 @@ func (c *compactor) withVector(ctx context.Context, add *action.Add, v *deletion
 		return add, err
 	}
 	if err := sink.Put(ctx, c.table.Source.Table, files[0].Path, files[0].Data); err != nil {
-		return add, errtext.Errorf("writing deletion vectors to %s: %w", files[0].Path, err)
+		return add, filename.Wrap("writing deletion vectors to", files[0].Path, err)
 	}
 	marked := *add
 	marked.DeletionVector = &descriptors[0]

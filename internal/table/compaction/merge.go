@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -88,7 +89,7 @@ func (c *compactor) download(ctx context.Context, files []*action.Add) iter.Seq2
 			return err
 		})
 		if err != nil {
-			return in, fmt.Errorf("reading %s: %w", f.Path, err)
+			return in, filename.Wrap("reading", f.Path, err)
 		}
 		// Copying reads the vector by itself, but would wait for one after the other unless they are in the cache.
 		if c.order.sorts() || c.table.Cache != nil && !logstore.IsLocal(c.table.Source.Table) {

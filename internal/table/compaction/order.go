@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/clusterby"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -31,7 +30,7 @@ func keyOrder(t *schema.Table) order {
 func clusteringOrder(t *schema.Table, clusterBy [][]string) (_ order, warning error) {
 	columns, warning := clusteringColumns(t, clusterBy)
 	if _, err := declared.Parse(t); err != nil {
-		warning = errtext.Errorf("compaction: rows are not sorted by the table's key: set property %s again: %w",
+		warning = fmt.Errorf("rows are not sorted by the table's key: set property %s again: %w",
 			declared.Property, err)
 	}
 	// If these columns become the key, the files have to be written again, because a key needs small pages.
@@ -43,7 +42,7 @@ func clusteringColumns(t *schema.Table, clusterBy [][]string) (columns []*schema
 	for _, physical := range clusterBy {
 		column, err := t.Lookup(clusterby.Logical(t, physical)...)
 		if err != nil || column.Partition || !hasOrder(column.Type) {
-			return nil, fmt.Errorf("compaction: rows are not sorted, because data files have no column %s with an "+
+			return nil, fmt.Errorf("rows are not sorted, because data files have no column %s with an "+
 				"order: set the clustering columns again", strings.Join(physical, "."))
 		}
 		columns = append(columns, column)
@@ -62,7 +61,7 @@ func CheckOrder(t *schema.Table, clusterBy [][]string) error {
 	if len(keys) == 0 || !slices.ContainsFunc(clusterBy, notLeading) {
 		return nil
 	}
-	return fmt.Errorf("compaction: the table's key (%s=%s) doesn't begin with its clustering columns: deltaskip sorts "+
+	return fmt.Errorf("the table's key (%s=%s) doesn't begin with its clustering columns: deltaskip sorts "+
 		"new files by the key, other engines cluster them again, and lookups by key then read more. Cluster by the "+
 		"key, turn clustering off, or unset the property", declared.Property, t.Configuration[declared.Property])
 }

@@ -20,7 +20,7 @@ const (
 	maxUnsortedBytes = maxSteps * stepBytes
 )
 
-var errNeedsCompact = errors.New("compaction: some files are too large or too many to sort in the background, so " +
+var errNeedsCompact = errors.New("some files are too large or too many to sort in the background, so " +
 	"lookups by key read more than they need: call Compact, or run `deltaskip compact`, with a temporary directory " +
 	"that has space for twice the largest partition")
 

@@ -3,12 +3,12 @@ package compaction
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
@@ -43,7 +43,7 @@ func (c *compactor) findUnreadable(ctx context.Context, g *group) bool {
 	for _, p := range probes {
 		const text = "%s is unreadable, and is left out for now: restore it, or let this user read it: %w"
 		file := subject{partition: g.partition, path: fileindex.PathHash(p.path)}
-		c.excluded.add(file, 0, errtext.Errorf(text, p.path, p.failure))
+		c.excluded.add(file, 0, fmt.Errorf(text, p.path, p.failure))
 	}
 	return len(probes) > 0
 }

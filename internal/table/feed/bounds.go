@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/params"
 )
 
@@ -50,7 +49,7 @@ func (t Table) resolve(ctx context.Context, q Query) (b bounds, err error) {
 	if !q.FromTime.IsZero() {
 		b.first, err = log.VersionSince(ctx, q.FromTime)
 		if e, ok := errors.AsType[*deltalog.TimeError](err); ok && e.Newest.IsZero() {
-			err = errtext.Errorf("changes since %s: %w", q.FromTime.UTC().Format(time.RFC3339Nano), gone(err))
+			err = fmt.Errorf("changes since %s: %w", q.FromTime.UTC().Format(time.RFC3339Nano), gone(err))
 		}
 	}
 	if err == nil && !q.ToTime.IsZero() {

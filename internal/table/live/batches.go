@@ -10,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // Batches gives one call of a user the right answer about its numbered batches.
@@ -66,5 +65,5 @@ func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refu
 	}
 	// Callers must not take the refusal for final, so it is only quoted.
 	return fmt.Errorf("%w, so the table may have this batch, although the change has failed: %s",
-		err, errtext.Cause(refusal))
+		err, refusal)
 }

@@ -3,13 +3,13 @@ package live
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/params"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -161,7 +161,7 @@ func (s *State) filesAt(
 // selectionFailure returns the error of a selection for the user.
 func selectionFailure(err error) error {
 	if commitsize.Exceeded(err) {
-		return errtext.Errorf("deltaskip: %w", err)
+		return err
 	}
-	return errtext.Errorf("deltaskip: finding the files that may match: %w", err)
+	return fmt.Errorf("finding the files that may match: %w", err)
 }

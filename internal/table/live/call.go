@@ -9,7 +9,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 )
 
 // A Call is one call of a user. It knows which version the work began on, and whether that version is current: the
@@ -51,7 +50,7 @@ func (t *Table) Do(ctx context.Context, work func(*Call) error) error {
 		return failed
 	case failed != nil: // callers must not take the refusal for final, so it is only quoted
 		return fmt.Errorf("%w, and version %d, which may be old, gave this result: %s",
-			failed, c.version, errtext.Cause(err))
+			failed, c.version, err)
 	case current:
 		return err
 	}

@@ -3,10 +3,10 @@ package live
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -36,7 +36,7 @@ func (s *State) testStore(ctx context.Context) error {
 		return nil
 	}
 	if err := logstore.Probe(ctx, s.log.Guarded(), deltalog.Dir); err != nil {
-		return errtext.Errorf("deltaskip: this store cannot be committed to: %w", err)
+		return fmt.Errorf("this store cannot be committed to: %w", err)
 	}
 	s.untested.Store(nil)
 	return nil

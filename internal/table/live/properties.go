@@ -8,7 +8,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -34,7 +33,7 @@ func checkDeclaredKey(m *action.Metadata) error {
 		return nil // the calls that need the schema report that
 	}
 	if _, err := declared.Parse(table); err != nil {
-		return errtext.Errorf("table property %s: %w", declared.Property, err)
+		return fmt.Errorf("table property %s: %w", declared.Property, err)
 	}
 	return nil
 }

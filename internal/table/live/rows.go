@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
@@ -50,7 +49,7 @@ func (s *State) openDisk(tableID string) (err error) {
 		return nil
 	}
 	if err != nil {
-		return errtext.Errorf("Options.CacheDir or MaxDiskBytes: %w", err)
+		return fmt.Errorf("Options.CacheDir or MaxDiskBytes: %w", err)
 	}
 	s.rows.cache.Disk = s.rows.disk
 	if caching.Limit(s.log.Guarded()) == 0 { // otherwise the program has given the log a cache of its own

@@ -16,7 +16,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
@@ -282,13 +281,13 @@ func (o observer) Observe(_ context.Context, e conflict.Event) {
 	case conflict.Collected:
 		o.s.background.after(e.Version)
 	case conflict.CollectorFailed:
-		o.s.Report(errtext.Errorf("deltaskip: collecting the offers of other writers: %w", e.Err))
+		o.s.Report(fmt.Errorf("collecting the offers of other writers: %w", e.Err))
 	case conflict.StormSeen, conflict.SparkSeen:
 		if o.s.o.Commit.Observer == nil { // no error, so not for OnError
 			o.s.reporter.logger().Warn(fmt.Sprint("deltaskip: ", e))
 		}
 	case conflict.NotCompared:
-		o.s.Report(errtext.Errorf("deltaskip: unknown whether versions %d to %d were overwritten: %w",
+		o.s.Report(fmt.Errorf("unknown whether versions %d to %d were overwritten: %w",
 			e.From, e.To, e.Err))
 	}
 }

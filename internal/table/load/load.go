@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -14,7 +15,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/rows"
@@ -71,7 +71,7 @@ func (l *Load) WriteFor(ctx context.Context, d retry.Definition) error {
 	if err == nil {
 		l.Files, next = next, l.Files
 	} else if written && l.Once {
-		err = errtext.Errorf("another writer changed the table's definition after the rows were written: %w", err)
+		err = fmt.Errorf("another writer changed the table's definition after the rows were written: %w", err)
 	} else if l.Once {
 		l.failed = err
 	}
@@ -94,7 +94,7 @@ func (l *Load) delete(ctx context.Context, adds []*action.Add) {
 	adds = slices.Clone(adds)
 	cleanup.Run(ctx, func(ctx context.Context) {
 		if err := datafile.Delete(ctx, store, adds...); err != nil {
-			report(errtext.Errorf("deleting data files that were not committed: %w", err))
+			report(fmt.Errorf("deleting data files that were not committed: %w", err))
 		}
 	})
 }
@@ -156,7 +156,7 @@ func (l *Load) write(ctx context.Context, f *Files, batches iter.Seq2[arrow.Reco
 			return err
 		}
 		if err := writeBatch(batch); err != nil && n > 0 {
-			return errtext.Errorf("record batch %d, after %d rows: %w", n, f.Rows, err)
+			return fmt.Errorf("record batch %d, after %d rows: %w", n, f.Rows, err)
 		} else if err != nil {
 			return err
 		}

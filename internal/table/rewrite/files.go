@@ -19,12 +19,12 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -59,7 +59,7 @@ func (r *Rewrite) Fill(ctx context.Context, txn *conflict.Transaction, change Ch
 	r.define(ctx, txn)
 	job, err := r.newJob(change)
 	if err != nil {
-		return errtext.Errorf("%w: column %s: %w", definition.ErrInvalid, sqlName(change.Path), err)
+		return fmt.Errorf("%w: column %s: %w", definition.ErrInvalid, sqlName(change.Path), err)
 	}
 	files, err := r.filesAt(ctx, txn.ReadVersion)
 	if err != nil {
@@ -204,7 +204,7 @@ func (r *Rewrite) writeAll(ctx context.Context, j *job, files []*action.Add) err
 				return err
 			})
 			if err != nil {
-				return errtext.Errorf("file %s: %w", f.Path, err)
+				return filename.Wrap("file", f.Path, err)
 			}
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -269,7 +269,7 @@ func (r *Rewrite) deleteAll(ctx context.Context) {
 	}
 	cleanup.Run(ctx, func(ctx context.Context) {
 		if err := datafile.Delete(ctx, r.Source.Table, all...); err != nil {
-			r.Report(errtext.Errorf("deleting data files that were not committed: %w", err))
+			r.Report(fmt.Errorf("deleting data files that were not committed: %w", err))
 		}
 	})
 }

@@ -2,13 +2,13 @@ package rewrite
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"math"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/value/javatext"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/schema"
@@ -58,7 +58,7 @@ func WithDoubleDigits(ctx context.Context, s *deltalog.Snapshot, c *schema.Colum
 	return func(yield func(*action.Add, error) bool) {
 		for a, err := range s.Adds(ctx) {
 			if err != nil {
-				yield(nil, errtext.Errorf("deltaskip: widening column %s: %w", c, err))
+				yield(nil, fmt.Errorf("widening column %s: %w", c, err))
 				return
 			}
 			stats := restatedBounds(a.Stats, c.Physical)

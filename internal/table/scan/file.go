@@ -2,7 +2,6 @@ package scan
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -101,7 +101,7 @@ func (r *execution) open(_ context.Context, f *openFile) (*openFile, error) {
 	if err := leaf.Guard(func() error { return r.selectRows(f) }); err != nil {
 		r.doubt(f, err)
 		f.release()
-		return nil, fmt.Errorf("reading %s: %w", f.Path, err)
+		return nil, filename.Wrap("reading", f.Path, err)
 	}
 	return f, nil
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
 	"github.com/deltaskip/deltaskip/params"
@@ -138,11 +137,11 @@ func newPlan(ctx context.Context, v Version, q Query, onlyCounts bool) (p *plan,
 		p.schema = arrow.NewSchema(nil, nil)
 	}
 	if err := p.compile(table); err != nil {
-		return nil, errtext.Errorf("the predicate %.500q: %w", q.Where, err)
+		return nil, fmt.Errorf("the predicate %.500q: %w", q.Where, err)
 	}
 	if q.Keys != nil {
 		if err := p.searchGivenKeys(table); err != nil {
-			return nil, errtext.Errorf("the keys: %w", err)
+			return nil, fmt.Errorf("the keys: %w", err)
 		}
 		p.where = predicate.AllOf(p.where, p.keys.Predicate)
 	}

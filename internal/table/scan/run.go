@@ -2,6 +2,7 @@ package scan
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/freelist"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -190,9 +190,9 @@ func (r *execution) next() (arrow.RecordBatch, error) {
 		batch.Release()
 	}
 	if err := r.caller.Err(); err != nil {
-		return nil, errtext.Errorf("scanning the table: %w", r.waits.Explain(err))
+		return nil, fmt.Errorf("scanning the table: %w", r.waits.Explain(err))
 	}
-	return nil, errtext.Errorf("scanning the table: %w", context.Cause(r.ctx))
+	return nil, fmt.Errorf("scanning the table: %w", context.Cause(r.ctx))
 }
 
 // giveBack releases the reader's batch, and makes room for the next.

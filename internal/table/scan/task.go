@@ -2,7 +2,6 @@ package scan
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/table/lookup"
@@ -123,7 +123,7 @@ func (t *task) releaseMemory() {
 func (t *task) fail(err error) {
 	if t.ctx.Err() == nil {
 		t.run.doubt(t.file, err)
-		t.run.cancel(fmt.Errorf("reading %s: %w", t.file.Path, err))
+		t.run.cancel(filename.Wrap("reading", t.file.Path, err))
 	}
 	<-t.ctx.Done() // if another goroutine is ending the run, that may take a moment
 }

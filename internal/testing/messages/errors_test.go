@@ -192,7 +192,7 @@ func TestMessages(t *testing.T) {
 	}
 
 	innerName := regexp.MustCompile(`[]:] (action|change|checkpoint|colstats|conflict|datafile|definition|` +
-		`deltalog|deltaskip|logstore|maintenance|predicate|records|rows|schema|vectorized): `)
+		`deltalog|deltaskip|logstore|maintenance|records|rows|schema|vectorized): `)
 	for name, errs := range mistakes {
 		for i, err := range errs {
 			if err == nil {

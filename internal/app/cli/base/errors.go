@@ -3,10 +3,8 @@ package base
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 )
 
@@ -41,10 +39,10 @@ const Unchanged = "nothing was changed"
 
 // OneLine joins the lines of an error, such as a predicate and its syntax error, for scripts that read stderr line by
 // line. It drops the line with the caret, which only makes sense below the predicate. The error text contains the
-// column. It also drops the names of the library's packages, and the secrets of URLs, which any argument may have.
+// column. It also drops the secrets of URLs, which any argument may have.
 func OneLine(err error) string {
 	var parts []string
-	for line := range strings.Lines(errtext.Message(err)) {
+	for line := range strings.Lines(err.Error()) {
 		line = strings.TrimSpace(OnOneLine(line))
 		if strings.HasPrefix(line, "^") { // advice may follow the mark
 			line = strings.TrimLeft(line, "^: ")
@@ -53,10 +51,5 @@ func OneLine(err error) string {
 			parts = append(parts, line)
 		}
 	}
-	text := packageNames.ReplaceAllString(strings.Join(parts, ": "), "$1")
-	return urlsecret.Hide(text)
+	return urlsecret.Hide(strings.Join(parts, ": "))
 }
-
-// packageNames matches the prefixes of errors that mean nothing to a user of the command. Prefixes that are ordinary
-// words, such as "records", stay at the start of a message: they may be the name of a table or a file.
-var packageNames = regexp.MustCompile(`(^|: )(?:(?:colstats|datafile|deltalog|logstore|vectorized): )+`)

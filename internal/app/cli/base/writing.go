@@ -20,7 +20,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -172,7 +171,7 @@ type tableError struct {
 }
 
 func (e tableError) Error() string {
-	return e.table + ": " + errtext.Cause(e.err)
+	return e.table + ": " + e.err.Error()
 }
 func (e tableError) Unwrap() error { return e.err }
 

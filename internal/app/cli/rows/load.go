@@ -19,7 +19,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/unapplied"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -302,7 +301,7 @@ func (l *load) explain(err error, first int64) error {
 		if strings.HasPrefix(bad.Reason, "the batch lacks") { // other reasons may quote the user's values
 			what.Reason = withPartial.Replace(bad.Reason)
 		}
-		return fmt.Errorf("%s: %s", l.input.Place(first+bad.Row), errtext.Cause(&what))
+		return fmt.Errorf("%s: %s", l.input.Place(first+bad.Row), what.Error())
 	}
 	return base.Explain(l.name, err)
 }

@@ -3,6 +3,7 @@ package rows
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
-	"github.com/deltaskip/deltaskip/internal/run/errtext"
 	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -47,7 +47,7 @@ func (u *updating) checkExpressions() error {
 			needs.Column)
 	}
 	if err != nil {
-		return base.InputError{Err: errtext.Errorf("--set-expr: %w", err)}
+		return base.InputError{Err: fmt.Errorf("--set-expr: %w", err)}
 	}
 	for _, name := range set.Columns() {
 		if u.values != nil && base.HasColumn(u.values.Schema().Fields(), name) {
