@@ -19,7 +19,7 @@ const openedAtOnce = 32
 
 // WithCorrection calls read with the snapshot, unless m says that its checkpoint is wrong. Then read gets the version
 // as older files of the log describe it, in a snapshot that is valid only during the call. m comes from
-// [Snapshot.Compare], and may be nil.
+// [Snapshot.Compare], and may be nil. A corrected snapshot has an uncached log.
 //
 // A correction only restores files that the checkpoint lacks. If one of them no longer exists, nobody could scan the
 // corrected table, so the error matches [ErrMismatch].

@@ -280,7 +280,8 @@ func (c *comparison) summed(ctx context.Context, commits []CommitFile) (summary,
 
 // Verified is like [Snapshot.WithFallback], for work that can't be undone. It first compares the snapshot as
 // [Snapshot.Compare] does. read gets the snapshot of [Snapshot.WithCorrection], and the mismatch or nil.
-// That snapshot has an uncached log.
+// That snapshot has an uncached log. Its checkpoint may be the cached one that was compared, and then so are the
+// checkpoint's tombstones. To rely on those, open the snapshot through [Log.Uncached].
 func (s *Snapshot) Verified(ctx context.Context, read func(*Snapshot, *Mismatch) error) error {
 	return s.uncached().WithFallback(ctx, func(s *Snapshot) error {
 		v, err := s.comparison(ctx).run(ctx)

@@ -75,7 +75,7 @@ func examineHint(ctx context.Context, log *deltalog.Log, s *deltalog.Snapshot) (
 // examineUnopened looks for the cause of a snapshot's failure in the newest checkpoint.
 func examineUnopened(ctx context.Context, log *deltalog.Log) (Finding, bool) {
 	damaged, err := openNewest(ctx, log)
-	detail := err.Error() + ": restore the file from a backup"
+	detail := fmt.Sprintf("%v: restore the file from a backup", err)
 	switch {
 	case !errors.Is(err, errIncomplete): // snapshots have tried the other files after any other damage
 	case hasOlderFiles(ctx, log, damaged):

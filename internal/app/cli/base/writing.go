@@ -170,9 +170,7 @@ type tableError struct {
 	err   error
 }
 
-func (e tableError) Error() string {
-	return e.table + ": " + e.err.Error()
-}
+func (e tableError) Error() string { return e.table + ": " + e.err.Error() }
 func (e tableError) Unwrap() error { return e.err }
 
 // CheckCommit returns the error with which the table would refuse any commit. It writes nothing.
