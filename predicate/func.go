@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -240,20 +241,20 @@ func isLiteral(e Expr) bool {
 
 // moves returns the Monotonic of a function. directions[i] is the direction of the result if argument i varies and all
 // others are constant.
-func moves(directions ...Direction) func([]Expr) Direction {
-	return func(args []Expr) Direction {
+func moves(directions ...monotone.Direction) func([]Expr) monotone.Direction {
+	return func(args []Expr) monotone.Direction {
 		varying := -1
 		for i, a := range args {
 			if isLiteral(a) {
 				continue
 			}
 			if varying >= 0 {
-				return Unordered
+				return monotone.Unordered
 			}
 			varying = i
 		}
 		if varying < 0 || varying >= len(directions) {
-			return Unordered
+			return monotone.Unordered
 		}
 		return directions[varying]
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -24,7 +25,7 @@ var datetimeAliases = map[string]string{
 var datetimeFunctions = []Function{
 	// Fields of dates and times. The binder casts timestamps to dates for the fields of dates.
 	{Name: "year", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("year"),
-		Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "quarter", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("quarter")},
 	{Name: "month", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("month")},
 	{Name: "dayofmonth", NullIn: true, resolve: signature(toInteger, 0, aDate), Eval: ofDate("dayofmonth")},
@@ -43,25 +44,25 @@ var datetimeFunctions = []Function{
 	{Name: "minute", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("minute")},
 	{Name: "second", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("second")},
 	{Name: "date_part", NullIn: true, Zoned: true, resolve: resolveDatePart, Eval: datePart,
-		Monotonic: func(args []Expr) Direction {
+		Monotonic: func(args []Expr) monotone.Direction {
 			if field, ok := literalAt(args, 0); ok {
 				if name := civil.FieldNamed(field.S); (name == "year" || name == "yearofweek") &&
 					!isLiteral(args[1]) {
-					return NonDecreasing
+					return monotone.NonDecreasing
 				}
 			}
-			return Unordered
+			return monotone.Unordered
 		}},
 
 	// Calendar arithmetic.
 	{Name: "date_add", NullIn: true, resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(1),
-		Monotonic: moves(NonDecreasing, NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing, monotone.NonDecreasing)},
 	{Name: "date_sub", NullIn: true, resolve: signature(toDate, 0, aDate, aDayCount), Eval: addDays(-1),
-		Monotonic: moves(NonDecreasing, NonIncreasing)},
+		Monotonic: moves(monotone.NonDecreasing, monotone.NonIncreasing)},
 	{Name: "datediff", NullIn: true, resolve: signature(toInteger, 0, aDate, aDate),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return int32OrDoubt(t, a[0].I-a[1].I)
-		}, Monotonic: moves(NonDecreasing, NonIncreasing)},
+		}, Monotonic: moves(monotone.NonDecreasing, monotone.NonIncreasing)},
 	{Name: "add_months", NullIn: true, resolve: signature(toDate, 0, aDate, anInteger),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			days := civil.AddMonths(a[0].I, a[1].I)
@@ -69,16 +70,17 @@ var datetimeFunctions = []Function{
 				return Value{}, &EvalError{Class: "ARITHMETIC_OVERFLOW", Message: "the date is out of range"}
 			}
 			return Value{Type: t, I: days}, nil
-		}, Monotonic: moves(NonDecreasing, NonDecreasing)},
+		}, Monotonic: moves(monotone.NonDecreasing, monotone.NonDecreasing)},
 	{Name: "months_between", NullIn: true, Zoned: true,
 		resolve: signature(toDouble, 1, aTimestamp, aTimestamp, aBoolean), Eval: monthsBetween},
-	{Name: "last_day", NullIn: true, resolve: signature(toDate, 0, aDate), Monotonic: moves(NonDecreasing),
+	{Name: "last_day", NullIn: true, resolve: signature(toDate, 0, aDate), Monotonic: moves(monotone.NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			return int32OrDoubt(t, civil.LastDay(a[0].I))
 		}},
 	{Name: "next_day", NullIn: true, resolve: signature(toDate, 0, aDate, aString), Eval: nextDay,
-		Monotonic: moves(NonDecreasing)},
-	{Name: "trunc", NullIn: true, resolve: signature(toDate, 0, aDate, aString), Monotonic: moves(NonDecreasing),
+		Monotonic: moves(monotone.NonDecreasing)},
+	{Name: "trunc", NullIn: true, resolve: signature(toDate, 0, aDate, aString),
+		Monotonic: moves(monotone.NonDecreasing),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			unit := civil.UnitNamed(a[1].S)
 			if unit < civil.ToWeek {
@@ -87,7 +89,8 @@ var datetimeFunctions = []Function{
 			return int32OrDoubt(t, civil.TruncateDate(a[0].I, unit))
 		}},
 	{Name: "date_trunc", offset: offsetCancels, NullIn: true, Zoned: true,
-		resolve: signature(toTimestamp, 0, aString, aTimestamp), Monotonic: moves(Unordered, NonDecreasing),
+		resolve:   signature(toTimestamp, 0, aString, aTimestamp),
+		Monotonic: moves(monotone.Unordered, monotone.NonDecreasing),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
 			unit := civil.UnitNamed(a[0].S)
 			if unit == civil.NoUnit {
@@ -100,9 +103,11 @@ var datetimeFunctions = []Function{
 			return Value{Type: t, I: micros}, nil
 		}},
 	{Name: "timestampadd", offset: offsetCancels, NullIn: true, Zoned: true, resolve: resolveTimestampAdd,
-		Eval: timestampAdd, Monotonic: moves(Unordered, NonDecreasing, NonDecreasing), Disorder: disorderOfAdd},
+		Eval:      timestampAdd,
+		Monotonic: moves(monotone.Unordered, monotone.NonDecreasing, monotone.NonDecreasing), Disorder: disorderOfAdd},
 	{Name: "timestampdiff", NullIn: true, Zoned: true, resolve: signature(toLong, 0, aString, aTimestamp, aTimestamp),
-		Eval: timestampDiff, Monotonic: moves(Unordered, NonIncreasing, NonDecreasing), Disorder: disorderOfDiff},
+		Eval:      timestampDiff,
+		Monotonic: moves(monotone.Unordered, monotone.NonIncreasing, monotone.NonDecreasing), Disorder: disorderOfDiff},
 
 	// Conversions between dates or timestamps and numbers.
 	{Name: "make_date", NullIn: true, resolve: signature(toDate, 0, anInteger, anInteger, anInteger),
@@ -124,38 +129,38 @@ var datetimeFunctions = []Function{
 	{Name: "try_make_timestamp_ntz", NullIn: true, resolve: timestampParts(schema.TimestampNTZ, 0),
 		Eval: nullOnError(makeTimestamp)},
 	{Name: "date_from_unix_date", NullIn: true, resolve: signature(toDate, 0, anInteger),
-		Monotonic: moves(NonDecreasing), Eval: pure(func(a []Value) Value {
+		Monotonic: moves(monotone.NonDecreasing), Eval: pure(func(a []Value) Value {
 			return IntOf(schema.Date, a[0].I)
 		})},
 	{Name: "unix_date", NullIn: true, resolve: signature(toInteger, 0, only(schema.Date)),
-		Monotonic: moves(NonDecreasing), Eval: pure(func(a []Value) Value {
+		Monotonic: moves(monotone.NonDecreasing), Eval: pure(func(a []Value) Value {
 			return IntOf(schema.Integer, a[0].I)
 		})},
 	{Name: "unix_seconds", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
-		Monotonic: moves(NonDecreasing), Eval: epoch(microsPerSecond)},
+		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(microsPerSecond)},
 	{Name: "unix_millis", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
-		Monotonic: moves(NonDecreasing), Eval: epoch(1000)},
+		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(1000)},
 	{Name: "unix_micros", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
-		Monotonic: moves(NonDecreasing), Eval: epoch(1)},
+		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(1)},
 	{Name: "timestamp_seconds", NullIn: true, resolve: signature(toTimestamp, 0, aStrictNumber), Eval: timestampSeconds,
-		Monotonic: func(args []Expr) Direction {
+		Monotonic: func(args []Expr) monotone.Direction {
 			switch t := args[0].Type(); {
 			case t.Kind == schema.Float || t.Kind == schema.Double, t.Scale > 6:
 				// Infinity becomes NULL, and a value that is not a whole number of microseconds is an error.
-				return Unordered
+				return monotone.Unordered
 			}
-			return NonDecreasing
+			return monotone.NonDecreasing
 		}},
 	{Name: "timestamp_millis", NullIn: true, resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1000),
-		Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "timestamp_micros", NullIn: true, resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1),
-		Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "unix_timestamp", offset: offsetShifts, clock: true, NullIn: true, Zoned: true,
-		resolve: resolveUnixTimestamp, Eval: unixTimestamp, Monotonic: func(args []Expr) Direction {
+		resolve: resolveUnixTimestamp, Eval: unixTimestamp, Monotonic: func(args []Expr) monotone.Direction {
 			if len(args) == 0 || args[0].Type().Kind == schema.String {
-				return Unordered
+				return monotone.Unordered
 			}
-			return moves(NonDecreasing)(args)
+			return moves(monotone.NonDecreasing)(args)
 		}},
 
 	// Time zones.

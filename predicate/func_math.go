@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/value/javamath"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -26,23 +27,25 @@ var mathFunctions = []Function{
 			return Value{Type: t, I: a[0].I, F: math.Abs(a[0].F), D: a[0].D}, nil
 		}},
 	{Name: "negative", NullIn: true, resolve: signature(asFirst, 0, aNumber), Eval: negative,
-		Monotonic: moves(NonIncreasing)},
+		Monotonic: moves(monotone.NonIncreasing)},
 	{Name: "positive", NullIn: true, resolve: signature(asFirst, 0, aNumber),
-		Eval: pure(func(a []Value) Value { return a[0] }), Monotonic: moves(NonDecreasing)},
+		Eval: pure(func(a []Value) Value { return a[0] }), Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "sign", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(func(x float64) float64 {
 		if x == 0 || math.IsNaN(x) {
 			return x
 		}
 		return math.Copysign(1, x)
-	}), Monotonic: moves(NonDecreasing)},
+	}), Monotonic: moves(monotone.NonDecreasing)},
 
-	{Name: "ceil", NullIn: true, resolve: resolveFloor, Eval: toWhole(math.Ceil, up), Monotonic: moves(NonDecreasing)},
+	{Name: "ceil", NullIn: true, resolve: resolveFloor, Eval: toWhole(math.Ceil, up),
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "floor", NullIn: true, resolve: resolveFloor, Eval: toWhole(math.Floor, down),
-		Monotonic: moves(NonDecreasing)},
-	{Name: "round", NullIn: true, resolve: resolveRound, Eval: round(halfUp), Monotonic: moves(NonDecreasing)},
-	{Name: "bround", NullIn: true, resolve: resolveRound, Eval: round(halfEven), Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
+	{Name: "round", NullIn: true, resolve: resolveRound, Eval: round(halfUp), Monotonic: moves(monotone.NonDecreasing)},
+	{Name: "bround", NullIn: true, resolve: resolveRound, Eval: round(halfEven),
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "rint", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.RoundToEven),
-		Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
 
 	{Name: "sqrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Sqrt)},
 	{Name: "cbrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Cbrt), Inexact: true},
@@ -86,18 +89,18 @@ var mathFunctions = []Function{
 		return IntOf(schema.Long, product)
 	})},
 	{Name: "width_bucket", NullIn: true, resolve: signature(toLong, 0, aDouble, aDouble, aDouble, aLong),
-		Eval: pure(widthBucket), Monotonic: func(args []Expr) Direction {
+		Eval: pure(widthBucket), Monotonic: func(args []Expr) monotone.Direction {
 			low, _ := literalAt(args, 1)
 			high, _ := literalAt(args, 2)
 			switch {
 			case low.Type.Kind != schema.Double || high.Type.Kind != schema.Double || !isLiteral(args[3]):
-				return Unordered
+				return monotone.Unordered
 			case low.F < high.F:
-				return NonDecreasing
+				return monotone.NonDecreasing
 			case low.F > high.F:
-				return NonIncreasing
+				return monotone.NonIncreasing
 			}
-			return Unordered
+			return monotone.Unordered
 		}},
 
 	{Name: "pmod", NullIn: true, resolve: resolvePmod, Eval: pmod},
@@ -120,12 +123,12 @@ var mathFunctions = []Function{
 	{Name: "^", NullIn: true, resolve: resolveBits, Eval: onBits(func(a, b int64) int64 { return a ^ b })},
 	{Name: "~", NullIn: true, resolve: signature(asFirst, 0, anIntegral), Eval: pure(func(a []Value) Value {
 		return Value{Type: a[0].Type, I: ^a[0].I}
-	}), Monotonic: moves(NonIncreasing)},
+	}), Monotonic: moves(monotone.NonIncreasing)},
 	{Name: "shiftleft", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 { return i << n }, func(i int32, n uint) int32 { return i << n })},
 	{Name: "shiftright", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 { return i >> n }, func(i int32, n uint) int32 { return i >> n }),
-		Monotonic: moves(NonDecreasing)},
+		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "shiftrightunsigned", NullIn: true, resolve: signature(asFirst, 0, anIntegerOrLong, anInteger), Eval: shift(
 		func(i int64, n uint) int64 {
 			return int64(uint64(i) >> n)
@@ -523,8 +526,8 @@ func extreme(sign int) evalFunc {
 }
 
 // rising is the Monotonic of a function whose result never decreases if one argument increases.
-func rising(args []Expr) Direction {
-	return moves(slices.Repeat([]Direction{NonDecreasing}, len(args))...)(args)
+func rising(args []Expr) monotone.Direction {
+	return moves(slices.Repeat([]monotone.Direction{monotone.NonDecreasing}, len(args))...)(args)
 }
 
 // resolveNanvl resolves nanvl. The result is a float if both arguments are floats, otherwise a double.

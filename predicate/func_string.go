@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/internal/value/edits"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -55,17 +56,17 @@ var stringFunctions = []Function{
 			return substring(a[0], a[1].I, length)
 		}),
 		// A prefix with a fixed number of characters preserves the order of UTF-8 bytes.
-		Monotonic: func(args []Expr) Direction {
+		Monotonic: func(args []Expr) monotone.Direction {
 			if pos, ok := integerAt(args, 1); ok && (pos == 0 || pos == 1) && len(args) > 2 && isLiteral(args[2]) {
-				return NonDecreasing
+				return monotone.NonDecreasing
 			}
-			return Unordered
+			return monotone.Unordered
 		},
 	},
 	{
 		Name: "left", NullIn: true, resolve: signature(asFirst, 0, aStringOrBinary, anInteger),
 		Eval:      pure(func(a []Value) Value { return substring(a[0], 1, a[1].I) }),
-		Monotonic: moves(NonDecreasing),
+		Monotonic: moves(monotone.NonDecreasing),
 	},
 	{Name: "right", NullIn: true, resolve: signature(toString, 0, aString, anInteger),
 		Eval: pure(func(a []Value) Value {
@@ -114,8 +115,8 @@ var stringFunctions = []Function{
 			return Value{Type: t, S: b.String()}, nil
 		},
 		// Text before the varying argument is the same in all results. Text after it could change their order.
-		Monotonic: func(args []Expr) Direction {
-			return moves(append(make([]Direction, max(len(args)-1, 0)), NonDecreasing)...)(args)
+		Monotonic: func(args []Expr) monotone.Direction {
+			return moves(append(make([]monotone.Direction, max(len(args)-1, 0)), monotone.NonDecreasing)...)(args)
 		},
 	},
 	{Name: "concat_ws", resolve: variadic(toString, aString, aString), Eval: pure(func(a []Value) Value {

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"pgregory.net/rapid"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -148,7 +149,7 @@ func TestFunctionsMove(t *testing.T) {
 			delete(unchecked, call.Fn.Name)
 			column := mentioned(bound)[0]
 			way, disorder := call.Fn.Monotonic(call.Args), int64(0)
-			if way == Unordered {
+			if way == monotone.Unordered {
 				t.Errorf("%s does not move", sql)
 			}
 			if call.Fn.Disorder != nil {
@@ -166,7 +167,7 @@ func TestFunctionsMove(t *testing.T) {
 					if fa.Null || fb.Null {
 						t.Skip("NULL has no order")
 					}
-					if way == NonIncreasing {
+					if way == monotone.NonIncreasing {
 						fa, fb = fb, fa
 					}
 					if fa.Compare(fb) > 0 && (disorder == 0 || fa.I-fb.I > disorder) {

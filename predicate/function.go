@@ -3,6 +3,7 @@ package predicate
 import (
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -48,7 +49,7 @@ type Function struct {
 	// Monotonic, if set, returns how the result changes when one argument varies and all others are literals. The
 	// direction holds between any two values for which Eval neither fails nor returns NULL. It does not apply to NULL
 	// and NaN, whatever their results.
-	Monotonic func(args []Expr) Direction
+	Monotonic func(args []Expr) monotone.Direction
 	// Disorder, if set, returns by how much two results may violate that order, in units of Value.I. For example, the
 	// last hour of January 30 plus one month is later than the first hour of January 31 plus one month. offsetChanges
 	// is true if the UTC offset of the time zone changes at any time.
@@ -75,16 +76,6 @@ type Function struct {
 	// functions. Binding fails with this class.
 	Rejected string
 }
-
-// A Direction is how the result of a function changes when its argument increases.
-type Direction int8
-
-// These are the directions. The zero value is Unordered: nothing is known.
-const (
-	Unordered     Direction = iota
-	NonDecreasing           // a <= b implies f(a) <= f(b)
-	NonIncreasing
-)
 
 // A BindError explains why Spark would reject an expression for this table schema.
 type BindError struct {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -86,7 +87,7 @@ func monotonic(t *testing.T, p *Predicate) bool {
 		return false
 	}
 	direction := call.Fn.Monotonic(call.Args)
-	if direction == Unordered {
+	if direction == monotone.Unordered {
 		return false
 	}
 	for i, arg := range call.Args {
@@ -103,7 +104,8 @@ func monotonic(t *testing.T, p *Predicate) bool {
 				continue
 			}
 			if last != nil {
-				if c := last.Compare(got); direction == NonDecreasing && c > 0 || direction == NonIncreasing && c < 0 {
+				c := last.Compare(got)
+				if direction == monotone.NonDecreasing && c > 0 || direction == monotone.NonIncreasing && c < 0 {
 					t.Errorf("%s: %s at %s, %s at %s",
 						strings.TrimSuffix(p.SQL, " IS NULL"), last.SQL(), at.SQL(), got.SQL(), v.SQL())
 				}

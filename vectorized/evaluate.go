@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -38,12 +39,12 @@ type node struct {
 
 	like *likePattern // of a Like or startswith with a constant pattern
 
-	direction predicate.Direction // of a Cast or Call with one varying argument
-	zoned     bool                // direction holds only while the UTC offset of the time zone is constant
-	disorder  int64               // how much results may deviate from direction, see [predicate.Function.Disorder]
-	nullIn    bool                // the result is NULL if an argument is NULL
-	inexact   bool                // Spark's result may be a slightly different double
-	total     bool                // never fails, and is NULL only if an argument is NULL
+	direction monotone.Direction // of a Cast or Call with one varying argument
+	zoned     bool               // direction holds only while the UTC offset of the time zone is constant
+	disorder  int64              // how much results may deviate from direction, see [predicate.Function.Disorder]
+	nullIn    bool               // the result is NULL if an argument is NULL
+	inexact   bool               // Spark's result may be a slightly different double
+	total     bool               // never fails, and is NULL only if an argument is NULL
 
 	lanes *laneExpr // see lanesOf; never changes once it is set
 
@@ -173,7 +174,7 @@ func (ev *evaluator) valueSet(n *node) valueSet {
 	case *predicate.Arith:
 		return ev.corners(n, e, args)
 	}
-	if n.direction != predicate.Unordered && len(n.holes) == 1 {
+	if n.direction != monotone.Unordered && len(n.holes) == 1 {
 		return ev.monotonic(n, &args[n.holes[0].arg])
 	}
 	return n.unknown(args)
@@ -282,7 +283,7 @@ func rangeSet(lo, hi predicate.Value) valueSet {
 // domain.
 func (ev *evaluator) monotonic(n *node, arg *valueSet) valueSet {
 	// NaN is the greatest value, also after a non-increasing function.
-	if !arg.hasLo || !arg.hasHi || n.direction == predicate.NonIncreasing && math.IsNaN(arg.hi.F) {
+	if !arg.hasLo || !arg.hasHi || n.direction == monotone.NonIncreasing && math.IsNaN(arg.hi.F) {
 		return n.unknown([]valueSet{*arg})
 	}
 	env := n.env
@@ -291,7 +292,7 @@ func (ev *evaluator) monotonic(n *node, arg *valueSet) valueSet {
 		any.Zone, env = nil, &any
 	}
 	ends := [3]predicate.Value{arg.lo, arg.hi, {Type: arg.lo.Type, F: math.NaN()}}
-	if n.direction == predicate.NonIncreasing {
+	if n.direction == monotone.NonIncreasing {
 		ends[0], ends[1] = ends[1], ends[0]
 	}
 	result := valueSet{null: arg.null && n.nullIn}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -72,7 +73,7 @@ func (n *node) ranges() lanes.Ranges {
 	if n.printsNumber() {
 		r.Least, r.Most = &leastNumberText, &mostNumberText
 	}
-	if n.direction == predicate.Unordered || len(n.holes) != 1 || n.env.Zone == nil || constantOffset(n.env.Zone) {
+	if n.direction == monotone.Unordered || len(n.holes) != 1 || n.env.Zone == nil || constantOffset(n.env.Zone) {
 		return r
 	}
 	if t := n.holes[0].col.Type; isTime(t) {

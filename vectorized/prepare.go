@@ -3,6 +3,7 @@ package vectorized
 import (
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -183,38 +184,38 @@ func binaryOrder(n *node) bool { t := n.typ(); return t.Kind == schema.String &&
 // castDirection returns how the result of a successful cast changes when its argument increases, and whether that
 // depends on the time zone. Casts that are not listed here don't preserve any order. Examples are casts from strings to
 // other types, and from numbers to string or boolean.
-func castDirection(from, to schema.Type) (d predicate.Direction, zoned bool) {
+func castDirection(from, to schema.Type) (d monotone.Direction, zoned bool) {
 	number, instant := isNumeric(to), to.Kind == schema.Timestamp
 	switch from.Kind {
 	case schema.Boolean:
 		if number || to.Kind == schema.String || to.Kind == schema.Boolean {
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		}
 	case schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Float, schema.Double, schema.Decimal:
 		if number || instant {
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		}
 	case schema.Date:
 		if to.Kind == schema.Date || to.Kind == schema.TimestampNTZ || instant {
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		}
 	case schema.Timestamp:
 		switch {
 		case number || instant:
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		case to.Kind == schema.Date || to.Kind == schema.TimestampNTZ:
-			d, zoned = predicate.NonDecreasing, true
+			d, zoned = monotone.NonDecreasing, true
 		}
 	case schema.TimestampNTZ:
 		switch {
 		case to.Kind == schema.Date || to.Kind == schema.TimestampNTZ:
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		case instant:
-			d, zoned = predicate.NonDecreasing, true
+			d, zoned = monotone.NonDecreasing, true
 		}
 	case schema.String:
 		if to.Kind == schema.String && from.Collation == "" && to.Collation == "" {
-			d = predicate.NonDecreasing
+			d = monotone.NonDecreasing
 		}
 	}
 	return d, zoned

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -408,9 +409,9 @@ func (n *node) trend() int {
 		}
 	default:
 		switch n.direction {
-		case predicate.NonDecreasing:
+		case monotone.NonDecreasing:
 			sense = 1
-		case predicate.NonIncreasing:
+		case monotone.NonIncreasing:
 			sense = -1
 		}
 	}

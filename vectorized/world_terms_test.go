@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -296,7 +297,7 @@ func noteParts(used map[string]bool, e predicate.Expr) {
 		if f, ok := predicate.Lookup(e.Name); ok {
 			used["function "+f.Name] = true
 		}
-		if f := e.Fn; f != nil && f.Monotonic != nil && f.Monotonic(e.Args) != predicate.Unordered {
+		if f := e.Fn; f != nil && f.Monotonic != nil && f.Monotonic(e.Args) != monotone.Unordered {
 			used["monotonic form of "+f.Name] = true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -19,7 +20,7 @@ type Ranges struct {
 	Total   bool // the function never fails, and is NULL only if an argument is NULL
 
 	// Direction is that of a function with one varying argument. Its results may violate it by Disorder.
-	Direction predicate.Direction
+	Direction monotone.Direction
 	Disorder  int64
 	// Steady reports whether the direction holds between two dates or times. If it is nil, it always does.
 	Steady func(lo, hi int64) bool
@@ -55,7 +56,7 @@ func (f *function) prepareRanges() {
 	case f.Blind:
 	case isCall && call.Name == "abs":
 		f.rule = (*function).abs
-	case f.Direction != predicate.Unordered && len(f.varying) == 1:
+	case f.Direction != monotone.Unordered && len(f.varying) == 1:
 		f.rule = (*function).monotonic
 	}
 	if len(f.varying) != 1 || f.Blind {
@@ -199,7 +200,7 @@ func (f *function) monotonic(ev *Evaluator, r *register, in *operands) {
 		some &^= r.doubt
 	}
 	least, most := lower, upper
-	if f.Direction == predicate.NonIncreasing {
+	if f.Direction == monotone.NonIncreasing {
 		least, most = upper, lower
 	}
 	r.upper.reset(f.form)
