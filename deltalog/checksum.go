@@ -11,31 +11,12 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/log/crcfile"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
-	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
 // maxChecksumBytes limits the size of a checksum file, which may list all files of a table.
 const maxChecksumBytes = 1 << 30
-
-// A Checksum is the content of the file N.crc about version N (Delta protocol, "Version Checksum File Schema"). Fields
-// that the writer left out are nil, or empty.
-type Checksum struct {
-	NumFiles          *int64
-	TableSizeBytes    *int64
-	Protocol          *action.Protocol
-	Metadata          *action.Metadata
-	TxnID             string
-	InCommitTimestamp *int64 // milliseconds since 1970-01-01T00:00:00Z
-}
-
-// A wholeChecksum also has the lists of the file. They are nil if left out, and empty if there are none. Checksum
-// doesn't have them, because programs may compare its values by ==.
-type wholeChecksum struct {
-	Checksum
-	Txns    []*action.Txn
-	Domains []*action.DomainMetadata
-}
 
 // A ChecksumError reports that a snapshot differs from the version's checksum file, or from a [Head]. Either the log,
 // the file or this package is wrong.
@@ -56,96 +37,23 @@ func (e *ChecksumError) Error() string {
 }
 
 // Checksum reads the version's checksum file. It returns nil if there is none.
-func (s *Snapshot) Checksum(ctx context.Context) (*Checksum, error) {
-	sum, err := s.checksum(ctx)
-	if sum == nil {
-		return nil, err
-	}
-	return &sum.Checksum, err
-}
-
-func (s *Snapshot) checksum(ctx context.Context) (*wholeChecksum, error) {
+func (s *Snapshot) Checksum(ctx context.Context) (*crcfile.Checksum, error) {
 	if s.segment.checksum == nil {
 		return nil, nil
 	}
 	return s.log.checksum(ctx, *s.segment.checksum)
 }
 
-func (l *Log) checksum(ctx context.Context, file CommitFile) (*wholeChecksum, error) {
+func (l *Log) checksum(ctx context.Context, file CommitFile) (*crcfile.Checksum, error) {
 	data, _, err := l.cached().Get(caching.Listed(ctx, file.Entry), file.Entry.Name, maxChecksumBytes)
 	if err != nil {
 		return nil, err
 	}
-	sum, err := parseChecksum(data)
+	sum, err := crcfile.Parse(data)
 	if err != nil {
 		return nil, damaged(l.cached(), file.Entry, 0, err)
 	}
 	return sum, nil
-}
-
-func parseChecksum(data []byte) (*wholeChecksum, error) {
-	text, err := jsonscan.Text(data)
-	if err != nil {
-		return nil, err
-	}
-	var sum wholeChecksum
-	_, err = jsonscan.Object(text, 0, func(key []byte, start, end int) (err error) {
-		value := text[start:end]
-		if string(value) == "null" {
-			return nil
-		}
-		switch string(key) {
-		case "numFiles":
-			sum.NumFiles, err = integer(value)
-		case "tableSizeBytes":
-			sum.TableSizeBytes, err = integer(value)
-		case "protocol":
-			sum.Protocol, err = parse[*action.Protocol](wrap("protocol", value))
-		case "metadata":
-			sum.Metadata, err = parse[*action.Metadata](wrap("metaData", value))
-		case "inCommitTimestampOpt":
-			sum.InCommitTimestamp, err = integer(value)
-		case "setTransactions":
-			sum.Txns, err = list[*action.Txn]("txn", value)
-		case "domainMetadata":
-			sum.Domains, err = list[*action.DomainMetadata]("domainMetadata", value)
-		case "txnId":
-			var id []byte
-			if value[0] == '"' {
-				id, err = jsonscan.Unquote(nil, value, 0, len(value))
-			}
-			sum.TxnID = string(id)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", key, err)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return &sum, nil
-}
-
-func integer(value []byte) (*int64, error) {
-	v, err := strconv.ParseInt(string(value), 10, 64)
-	return &v, err
-}
-
-// list parses an array with the contents of actions of one kind.
-func list[A action.Action](name string, array []byte) ([]A, error) {
-	all := []A{}
-	_, err := jsonscan.Array(array, 0, func(start, end int) error {
-		a, err := parse[A](wrap(name, array[start:end]))
-		all = append(all, a)
-		return err
-	})
-	return all, err
-}
-
-// wrap makes the text of an action from the text of its content.
-func wrap(name string, members []byte) []byte {
-	return slices.Concat([]byte(`{"`+name+`":`), members, []byte("}"))
 }
 
 // Validate compares the snapshot with its version's checksum file. That requires counting all files: see
@@ -156,7 +64,7 @@ func wrap(name string, members []byte) []byte {
 func (s *Snapshot) Validate(ctx context.Context) error {
 	cached := caching.Serves(s.log.cached())
 	s = s.uncached()
-	sum, err := s.checksum(ctx)
+	sum, err := s.Checksum(ctx)
 	if sum == nil || err != nil {
 		return err
 	}
@@ -181,7 +89,7 @@ func (s *Snapshot) ValidateHead(ctx context.Context, h *Head) error {
 }
 
 // compare compares the snapshot with a checksum. about has the fields that all errors get.
-func (s *Snapshot) compare(ctx context.Context, sum *wholeChecksum, about ChecksumError) error {
+func (s *Snapshot) compare(ctx context.Context, sum *crcfile.Checksum, about ChecksumError) error {
 	differs := func(field, got, want string) error {
 		if got == want {
 			return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/log/crcfile"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -17,9 +18,11 @@ import (
 const maxChecksumTxns = 100
 
 // checksum returns the content of the version's checksum file. Its lists are sorted.
-func (h *Head) checksum() *wholeChecksum {
-	sum := &wholeChecksum{
-		Checksum: Checksum{Protocol: h.Protocol, Metadata: h.Metadata, TxnID: h.TxnID},
+func (h *Head) checksum() *crcfile.Checksum {
+	sum := &crcfile.Checksum{
+		Protocol: h.Protocol,
+		Metadata: h.Metadata,
+		TxnID:    h.TxnID,
 		Domains:  []*action.DomainMetadata{},
 	}
 	if h.Size != nil {
