@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -271,7 +272,7 @@ func (p *publisher) stop(err error) error {
 
 // sync makes files durable that another process has published, but perhaps not synced yet.
 func (p *publisher) sync(ctx context.Context) error {
-	if err := logstore.SyncFolder(ctx, p.s.guarded, deltalog.Dir); err != nil {
+	if err := storekind.SyncFolder(ctx, p.s.guarded, deltalog.Dir); err != nil {
 		return p.stop(err)
 	}
 	return nil
@@ -309,7 +310,7 @@ func (p *publisher) report(ctx context.Context) error {
 	return nil
 }
 
-// Publish implements [logstore.Arbiter] for the versions that this store has seen. There is no need to call it after a
+// Publish implements [storekind.Arbiter] for the versions that this store has seen. There is no need to call it after a
 // commit: each is published soon after it was acknowledged.
 func (s *Store) Publish(ctx context.Context) (newest int64, err error) {
 	if s.o.ReadOnly {

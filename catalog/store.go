@@ -80,7 +80,7 @@ func newStore(ctx context.Context, c *Client, name Name, storage Folder, t *tabl
 	return s
 }
 
-// AllowsCompaction implements [logstore.CompactionArbiter].
+// AllowsCompaction implements [storekind.CompactionArbiter].
 func (s *Store) AllowsCompaction() bool { return s.compactable.Load() }
 
 // maxEntries limits how many entries of commits are remembered.

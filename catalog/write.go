@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -18,9 +19,9 @@ func (s *Store) OpenTail(ctx context.Context, name string, n int64) (logstore.Fi
 	return f, nil, err
 }
 
-// Encryption implements [logstore.Encrypter].
+// Encryption implements [storekind.Encrypter].
 func (s *Store) Encryption(ctx context.Context, name string) (string, error) {
-	return logstore.Encryption(ctx, s.storage, name)
+	return storekind.Encryption(ctx, s.storage, name)
 }
 
 // PutIfAbsent implements [logstore.Store]. For a commit file, it proposes the commit to the catalog, and returns once

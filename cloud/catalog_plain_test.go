@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/internal/testing/ucserver"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -82,7 +83,7 @@ func TestOrdinaryTableOfACatalogIsLikeAnyOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer table.Close()
-	if !logstore.SparkOverwrites(table) {
+	if !storekind.SparkOverwrites(table) {
 		t.Error("nobody notices when Spark overwrites commits")
 	}
 	created, err := logstore.CreateEntry(ctx, table, deltalog.CommitName(1), commitOf("one", 2))

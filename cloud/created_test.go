@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -13,7 +14,7 @@ func TestCreatedFilesAreRecognized(t *testing.T) {
 	eachServer(t, func(t *testing.T, s *server) {
 		store := s.open(t, s.start(t))
 		isS3 := strings.HasPrefix(s.table(&url.URL{}, "t"), "s3:")
-		if got := logstore.SparkOverwrites(store); got != isS3 {
+		if got := storekind.SparkOverwrites(store); got != isS3 {
 			t.Errorf("Spark overwrites commits: %t", got)
 		}
 		created, err := logstore.CreateEntry(t.Context(), store, "log/a", []byte("mine"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/internal/testing/ucserver"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -70,12 +71,12 @@ func TestFilesGetTheChosenKey(t *testing.T) {
 		store := opened(t, s.table(base, fmt.Sprintf("tables/%d/t", folders.Add(1)))+parameters)
 		exercise(t, store)
 		for _, name := range []string{deltalog.CommitName(0), "data"} {
-			if got, err := logstore.Encryption(t.Context(), store, name); err != nil || got != want {
+			if got, err := storekind.Encryption(t.Context(), store, name); err != nil || got != want {
 				t.Errorf("%s, %s: %q, %v", parameters, name, got, err)
 			}
 		}
 		other := opened(t, s.table(base, prefixOf(store))+"&kmskeyid=other")
-		if got, err := logstore.Encryption(t.Context(), other, "data"); err == nil {
+		if got, err := storekind.Encryption(t.Context(), other, "data"); err == nil {
 			t.Errorf("%s passes for another key", got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -22,7 +23,7 @@ func checkFilesInParts(t *testing.T, store *Store) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		u.(logstore.PartUpload).Limit(2 * objects.PartBytes) // Google's chunks are then as small as a part
+		u.(storekind.PartUpload).Limit(2 * objects.PartBytes) // Google's chunks are then as small as a part
 		for len(data) > 0 {
 			n := min(len(data), 1_000_003)
 			if _, err := u.Write(data[:n]); err != nil {
@@ -30,7 +31,7 @@ func checkFilesInParts(t *testing.T, store *Store) {
 			}
 			data = data[n:]
 		}
-		if p, ok := u.(logstore.PartUpload); !ok || p.Held() > 3*objects.PartBytes {
+		if p, ok := u.(storekind.PartUpload); !ok || p.Held() > 3*objects.PartBytes {
 			t.Errorf("a %T holds too much for a part and a few bytes", u)
 		}
 		return u.(logstore.AbsentUpload)

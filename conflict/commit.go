@@ -24,6 +24,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -43,7 +44,7 @@ type Committer struct {
 	hazards *hazards.Record
 	ledger  *ledger.Ledger
 	writing atomic.Pointer[string] // the transaction id of the last commit that was sent
-	arbiter logstore.Arbiter       // nil if the store itself decides who gets a version
+	arbiter storekind.Arbiter      // nil if the store itself decides who gets a version
 	watch   *overwriteWatch        // nil if no other writer overwrites commits in this store
 	// notifying is held while moved is called, so that commits arrive in order. It is not a mutex, because moved calls
 	// the program, which may wait for anything.
@@ -92,7 +93,7 @@ func newCommitterWithin(
 		defer polling.Wait()
 		polling.Go(func() { line.Poll(ctx) }) // a pause may have been announced far back in the log
 	}
-	arbiter := logstore.ArbiterOf(log.Guarded())
+	arbiter := storekind.ArbiterOf(log.Guarded())
 	if !o.SkipProbe && arbiter == nil {
 		if err := probeOnce(ctx, log.Guarded(), func() {}); err != nil {
 			return nil, fmt.Errorf("this store cannot be committed to: %w", err)
@@ -344,7 +345,7 @@ func (o CommitOptions) withDefaults() (CommitOptions, error) {
 func CreateTable(
 	ctx context.Context, log *deltalog.Log, txn *Transaction, o CommitOptions,
 ) (newest *deltalog.Head, created bool, err error) {
-	trusted := o.SkipProbe || logstore.ArbiterOf(log.Guarded()) != nil
+	trusted := o.SkipProbe || storekind.ArbiterOf(log.Guarded()) != nil
 	o.SkipProbe = true
 	o.owner.Line = claims.NewLine(log.Guarded(), o.Clock) // it needs no poll: no pause precedes version 0
 	c, err := NewCommitter(ctx, log, o)

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -97,7 +98,7 @@ type ownCommit struct {
 
 // newWatch returns nil if no other writer overwrites commits in the store.
 func newWatch(c *Committer) *overwriteWatch {
-	if c.o.Spark == TrustSpark || !logstore.SparkOverwrites(c.log.Guarded()) {
+	if c.o.Spark == TrustSpark || !storekind.SparkOverwrites(c.log.Guarded()) {
 		return nil
 	}
 	w := &overwriteWatch{

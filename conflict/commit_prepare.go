@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -211,7 +212,7 @@ func (c *Committer) readIsOld(t *candidate) bool {
 }
 
 // checkCatalog rejects what must not be written without the table's catalog, and what the catalog has reserved for
-// itself. In a catalog-managed table, a file in the log is not a commit. So the store has to be a [logstore.Arbiter].
+// itself. In a catalog-managed table, a file in the log is not a commit. So the store has to be a [storekind.Arbiter].
 func (c *Committer) checkCatalog(t *candidate) error {
 	for _, m := range []*action.Metadata{t.txn.Metadata, t.metadata} {
 		if m != nil && m.Configuration["delta.coordinatedCommits.commitCoordinator-preview"] != "" {
@@ -232,7 +233,7 @@ func (c *Committer) checkCatalog(t *candidate) error {
 	case was != is && t.txn.ReadVersion >= 0 && first[*action.Protocol](t.actions) != nil:
 		return fmt.Errorf("table feature %s: only the catalog may add or drop it: %w",
 			feature, deltalog.ErrCatalogManaged)
-	case (t.compacted != nil || t.rearranges()) && !logstore.AllowsCompaction(c.arbiter):
+	case (t.compacted != nil || t.rearranges()) && !storekind.AllowsCompaction(c.arbiter):
 		return fmt.Errorf("table feature %s: only the catalog may compact files, or rearrange their rows: %w",
 			feature, deltalog.ErrCatalogManaged)
 	}

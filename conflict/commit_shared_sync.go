@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -42,7 +43,7 @@ func (c *Committer) makeDurable(ctx context.Context, commit *deltalog.Commit) er
 // syncLog syncs the log's folder. That takes no request in an object store.
 func (c *Committer) syncLog(ctx context.Context) (err error) {
 	defer host.Recover(&err)
-	err = logstore.SyncFolder(ctx, c.log.Guarded(), deltalog.Dir)
+	err = storekind.SyncFolder(ctx, c.log.Guarded(), deltalog.Dir)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

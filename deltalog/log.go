@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/tablestate"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -47,7 +48,7 @@ type Log struct {
 	given      logstore.Store
 	store      logstore.Store // given, with a guard against slow requests
 	o          Options
-	arbitrated bool // the store is a [logstore.Arbiter]
+	arbitrated bool // the store is a [storekind.Arbiter]
 
 	state *tablestate.State
 }
@@ -55,7 +56,7 @@ type Log struct {
 // Open returns the log of the table in a store. It doesn't read anything yet. The log gives up requests that make no
 // progress, and sends stragglers again, so keep it for as long as you use the table.
 func Open(store logstore.Store, o Options) *Log {
-	arbitrated := logstore.ArbiterOf(store) != nil
+	arbitrated := storekind.ArbiterOf(store) != nil
 	return &Log{
 		given: store, store: hedge.Store(store), o: o.withDefaults(), arbitrated: arbitrated,
 		state: tablestate.New(store),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -22,7 +23,7 @@ func (p *pastLog) appends(first, last int64) {
 	p.checkpoint()
 }
 
-func (p *pastLog) checkPlace(state string, version int64, want Place) {
+func (p *pastLog) checkPlace(state string, version int64, want logtail.Place) {
 	p.Helper()
 	if got, err := p.log().Locate(p.Context(), version); got != want || err != nil {
 		p.Errorf("%s: %s, %v, want %s", state, got, err, want)
@@ -42,7 +43,7 @@ func TestALateCheckpointDoesNotVouchForItsOwnCommit(t *testing.T) {
 	for _, name := range []string{CommitName(2), classicName(2)} {
 		p.put(name, frozen.texts[name], turn(9))
 	}
-	p.checkPlace("late", 2, Buried)
+	p.checkPlace("late", 2, buried)
 	if got, err := p.log().After(t.Context(), 1); err == nil {
 		t.Errorf("the winners are %v", got)
 	}
@@ -53,7 +54,7 @@ func TestALaterCheckpointStandsInForAnUnusableOne(t *testing.T) {
 		"damaged": storetest.Fail(checkpoint.ErrCorrupt),
 		"gone":    storetest.Fail(logstore.ErrNotFound),
 	} {
-		for text, want := range map[string]Place{addingLine("1"): InForce, addingLine("late"): Buried} {
+		for text, want := range map[string]logtail.Place{addingLine("1"): inForce, addingLine("late"): buried} {
 			p := newPastLog(t)
 			p.appends(1, 2)
 			p.appends(3, 4)
@@ -84,7 +85,7 @@ func TestTheChainDecidesIfACheckpointLacksASidecar(t *testing.T) {
 	p.must(err)
 	_, err = checkpoint.Write(t.Context(), p.mem, state, checkpoint.WriteOptions{V2: true})
 	p.must(err)
-	p.checkPlace("complete", 2, InForce)
+	p.checkPlace("complete", 2, inForce)
 
 	var sidecars []string
 	for e, err := range p.mem.List(t.Context(), Dir+"/_sidecars", "") {
@@ -95,7 +96,7 @@ func TestTheChainDecidesIfACheckpointLacksASidecar(t *testing.T) {
 		t.Fatal("the checkpoint has no sidecar")
 	}
 	p.delete(sidecars...)
-	p.checkPlace("incomplete", 2, InForce)
+	p.checkPlace("incomplete", 2, inForce)
 }
 
 func TestALateCommitOfAnyKindIsNoticed(t *testing.T) {
@@ -119,9 +120,9 @@ func TestALateCommitOfAnyKindIsNoticed(t *testing.T) {
 			p.appends(3, 3)
 			p.put(CommitName(2), []byte(text), turn(9))
 			if isLate {
-				p.checkPlace(name+" that is late", 2, Buried)
+				p.checkPlace(name+" that is late", 2, buried)
 			} else {
-				p.checkPlace(name+" with a wrong clock", 2, InForce)
+				p.checkPlace(name+" with a wrong clock", 2, inForce)
 			}
 		}
 	}
@@ -134,11 +135,11 @@ func TestWhatACheckpointMayChange(t *testing.T) {
 	metadata := metadataLine("table", `"a":"b"`)
 	for name, tt := range map[string]struct {
 		commit, inCheckpoint string
-		looksLate            Place
+		looksLate            logtail.Place
 	}{
-		"an expired batch": {`{"txn":{"appId":"app","version":1,"lastUpdated":1}}`, emptyLine, Unclear},
+		"an expired batch": {`{"txn":{"appId":"app","version":1,"lastUpdated":1}}`, emptyLine, unclear},
 		"the spelling of the schema": {
-			metadata, strings.Replace(metadata, `{\"type\":\"struct\",\"fields\":[]}`, respelled, 1), InForce,
+			metadata, strings.Replace(metadata, `{\"type\":\"struct\",\"fields\":[]}`, respelled, 1), inForce,
 		},
 	} {
 		p := newPastLog(t)
@@ -146,7 +147,7 @@ func TestWhatACheckpointMayChange(t *testing.T) {
 		p.commit(1, tt.inCheckpoint)
 		p.appends(2, 2)
 		p.commit(1, tt.commit)
-		p.checkPlace(name, 1, InForce)
+		p.checkPlace(name, 1, inForce)
 		p.mem.SetModTime(CommitName(1), turn(9))
 		p.checkPlace(name+" with a wrong clock", 1, tt.looksLate)
 		if _, err := p.log().After(t.Context(), 0); err != nil {
@@ -222,7 +223,7 @@ func TestACatalogsCommitsAreNeverInDoubt(t *testing.T) {
 	if got, err := log.After(t.Context(), 2); len(got) != 2 || err != nil {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := log.Locate(t.Context(), 3); got != InForce || err != nil {
+	if got, err := log.Locate(t.Context(), 3); got != inForce || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 	p.must(log.checkStillListed(t.Context(), 3, logstore.Entry{Size: 1}, logstore.Entry{Size: 2}))

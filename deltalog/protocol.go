@@ -28,7 +28,7 @@ var readerFeatures = []string{
 }
 
 // catalogFeatures are all names, old and new, of the feature that a catalog decides on the table's versions. Such a
-// table can only be read from a [logstore.Arbiter].
+// table can only be read from a [storekind.Arbiter].
 var catalogFeatures = []string{"catalogManaged", "catalogManaged-preview", "catalogOwned-preview"}
 
 // ReaderFeatures returns the supported reader features, in alphabetical order. A table with any other reader feature

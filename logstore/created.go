@@ -3,25 +3,8 @@ package logstore
 import "context"
 
 // Some writers replace commits instead of refusing to: open-source Delta on Spark does so by default on S3 and in local
-// folders. It looks whether a version exists, and then writes it. The optional interfaces below help other writers to
+// folders. It looks whether a version exists, and then writes it. The optional methods below help other writers to
 // notice.
-
-// An Overwritable is a Store that knows whether Delta on Spark may replace commits in it.
-type Overwritable interface {
-	// SparkOverwrites reports whether Delta on Spark, with its default log store, may replace a commit that another
-	// writer has just created.
-	SparkOverwrites() bool
-}
-
-// SparkOverwrites asks s, or the store that it wraps, whether Delta on Spark may replace commits. Stores that don't
-// know are safe, and so are those of catalogs.
-func SparkOverwrites(s Store) bool {
-	if ArbiterOf(s) != nil {
-		return false
-	}
-	o, ok := find[Overwritable](s)
-	return ok && o.SparkOverwrites()
-}
 
 // An EntryCreator is a Store that returns what distinguishes a file that it has just created from any later one of that
 // name.
@@ -40,5 +23,6 @@ func CreateEntry(ctx context.Context, s Store, name string, data []byte) (Entry,
 	return Entry{}, s.PutIfAbsent(ctx, name, data)
 }
 
-// SparkOverwrites implements [Overwritable]. Hadoop's local file system renames over existing files.
+// SparkOverwrites reports that Delta on Spark may replace a commit that another writer has just created: Hadoop's local
+// file system renames over existing files.
 func (l *Local) SparkOverwrites() bool { return true }

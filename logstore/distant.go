@@ -2,7 +2,6 @@ package logstore
 
 import (
 	"context"
-	"errors"
 	"io"
 )
 
@@ -77,35 +76,4 @@ func OpenTail(ctx context.Context, s Store, name string, n int64) (File, []byte,
 		return nil, nil, err
 	}
 	return f, tail, nil
-}
-
-// A PartUpload is an [Upload] that sends a file in parts while it is being written, and holds each part in memory until
-// the store has it.
-type PartUpload interface {
-	Upload
-	// Held returns how many bytes of memory the upload uses now.
-	Held() int
-	// Limit sets how many bytes the upload may hold from now on. Write waits for the store instead of exceeding the
-	// limit, but an upload can always hold two parts.
-	Limit(bytes int64)
-	// Unconditional promises that the upload won't end with CommitIfAbsent. Some stores then need fewer steps. Call it
-	// before the first Write.
-	Unconditional()
-	// Abort is like Discard, but returns an error if parts of the file may remain in the store.
-	Abort() error
-}
-
-// An Encrypter is a Store that encrypts files at rest.
-type Encrypter interface {
-	// Encryption describes how a file is encrypted. It fails if the store's settings ask for something else.
-	Encryption(ctx context.Context, name string) (string, error)
-}
-
-// Encryption asks s, or the store that it wraps, how a file is encrypted. The error matches [errors.ErrUnsupported] if
-// the store can't tell.
-func Encryption(ctx context.Context, s Store, name string) (string, error) {
-	if e, ok := find[Encrypter](s); ok {
-		return e.Encryption(ctx, name)
-	}
-	return "", errors.ErrUnsupported
 }

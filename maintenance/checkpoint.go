@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -110,7 +111,7 @@ func attemptCheckpoint(
 	defer s.Close() // only read: nothing is lost when closing fails
 	ctx, end := labels.Begin(ctx, labels.Checkpoint, "", s.Metadata)
 	defer end()
-	arbiter := logstore.ArbiterOf(log.Guarded())
+	arbiter := storekind.ArbiterOf(log.Guarded())
 	if err := checkSupported(s.Protocol, s.Metadata); err != nil {
 		return nil, err
 	}
@@ -330,7 +331,7 @@ func (c *logCleaner) addClassic(ctx context.Context, log *deltalog.Log, version 
 
 // publish makes sure that the commits up to a version are in the folder of the log, as a checkpoint requires. In a
 // catalog-managed table, an accepted commit gets there later.
-func publish(ctx context.Context, arbiter logstore.Arbiter, version int64) (err error) {
+func publish(ctx context.Context, arbiter storekind.Arbiter, version int64) (err error) {
 	defer host.Recover(&err) // no guard stands in front of this method
 	newest, err := arbiter.Publish(ctx)
 	if err == nil && newest < version {

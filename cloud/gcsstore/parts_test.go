@@ -14,7 +14,7 @@ import (
 	"google.golang.org/api/option"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 )
 
 // A chunkServer is a transport that takes a resumable upload. It never responds to the first chunk, or rejects all.
@@ -72,13 +72,13 @@ func TestChunksAreRetriedForALimitedTime(t *testing.T) {
 }
 
 // largeUpload returns an upload of two chunks that is ready to commit.
-func largeUpload(ctx context.Context, t *testing.T, store *Store) logstore.PartUpload {
+func largeUpload(ctx context.Context, t *testing.T, store *Store) storekind.PartUpload {
 	t.Helper()
 	created, err := store.Create(ctx, "x")
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := created.(logstore.PartUpload)
+	u := created.(storekind.PartUpload)
 	u.Unconditional()
 	u.Limit(0)
 	_, _ = u.Write(make([]byte, objects.PartBytes+1)) // Commit returns the error

@@ -17,6 +17,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -162,7 +163,7 @@ var callsByOperation = map[string]storeCall{
 	"POST uploads":  uploadIfAbsent,
 	"PUT upload":    uploadIfAbsent,
 	"POST upload":   uploadIfAbsent,
-	"DELETE upload": inParts(func(u logstore.Upload) error { return u.(logstore.PartUpload).Abort() }),
+	"DELETE upload": inParts(func(u logstore.Upload) error { return u.(storekind.PartUpload).Abort() }),
 }
 
 func TestPassingErrorsOfKMSAreRetried(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -142,7 +143,7 @@ type fixedCreator struct {
 
 func (c fixedCreator) Create(context.Context, string) (logstore.Upload, error) { return c.upload, nil }
 
-// A notingUpload notes the calls of the methods of a [logstore.PartUpload].
+// A notingUpload notes the calls of the methods of a [storekind.PartUpload].
 type notingUpload struct {
 	limit         int64
 	unconditional bool
@@ -165,7 +166,7 @@ func TestAnUploadHasTheOptionalMethodsOfTheOneBelow(t *testing.T) {
 		noting,
 		struct{ logstore.Upload }{noting},
 		struct{ logstore.AbsentUpload }{noting},
-		struct{ logstore.PartUpload }{noting},
+		struct{ storekind.PartUpload }{noting},
 	} {
 		*noting = notingUpload{}
 		dir := t.TempDir()
@@ -173,9 +174,9 @@ func TestAnUploadHasTheOptionalMethodsOfTheOneBelow(t *testing.T) {
 		defer s.Close()
 		u := begun(t, s, noise(1))
 		_, wantAbsent := below.(logstore.AbsentUpload)
-		_, wantParts := below.(logstore.PartUpload)
+		_, wantParts := below.(storekind.PartUpload)
 		_, absent := u.(logstore.AbsentUpload)
-		parts, inParts := u.(logstore.PartUpload)
+		parts, inParts := u.(storekind.PartUpload)
 		if absent != wantAbsent || inParts != wantParts {
 			t.Fatalf("%T became %T", below, u)
 		}

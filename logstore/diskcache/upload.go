@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/internal/store/sink"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -70,7 +71,7 @@ type (
 // public returns the upload with the optional methods that the one below has.
 func (u upload) public() logstore.Upload {
 	_, absent := u.below.(logstore.AbsentUpload)
-	parts, inParts := u.below.(logstore.PartUpload)
+	parts, inParts := u.below.(storekind.PartUpload)
 	switch {
 	case absent && inParts:
 		return struct {
@@ -122,8 +123,8 @@ func (u upload) Discard() {
 	u.spool.discard()
 }
 
-// Abort implements [logstore.PartUpload].
+// Abort implements [storekind.PartUpload].
 func (a abortingUpload) Abort() error {
 	defer a.u.spool.discard()
-	return a.u.below.(logstore.PartUpload).Abort()
+	return a.u.below.(storekind.PartUpload).Abort()
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -392,7 +393,7 @@ func (s *Store) Walk(ctx context.Context, skip func(dir string) bool) iter.Seq2[
 	return s.Files.Walk(ctx, skip)
 }
 
-// Encryption implements [logstore.Encrypter].
+// Encryption implements [storekind.Encrypter].
 func (s *Store) Encryption(ctx context.Context, name string) (string, error) {
-	return logstore.Encryption(ctx, s.Files, name)
+	return storekind.Encryption(ctx, s.Files, name)
 }

@@ -25,7 +25,7 @@ type Backend interface {
 	// Begin starts to write an object in parts. ctx lasts as long as the upload.
 	Begin(ctx context.Context, p Plan) (Parts, error)
 	Delete(ctx context.Context, key string) error
-	// Encryption is that of [logstore.Encrypter].
+	// Encryption is that of [storekind.Encrypter].
 	Encryption(ctx context.Context, key string) (string, error)
 }
 
@@ -34,7 +34,7 @@ type Traits struct {
 	Unordered bool // listings are not in the order of the keys' bytes
 	// ReadsEarly means that unread responses wait in their connections. With HTTP/2 they are put on the heap instead.
 	ReadsEarly      bool
-	SparkOverwrites bool // see [logstore.Overwritable]
+	SparkOverwrites bool // see [storekind.Overwritable]
 	// Streams means that an upload takes one part after the other, and repeats its own requests.
 	Streams bool
 	// Chunks means that the vendor's library copies the parts to a buffer of its own, and sends that as a whole.

@@ -127,10 +127,10 @@ func (f *Folder) Delete(ctx context.Context, name string) error {
 	return fmt.Errorf("cloud: deleting %s: %w", name, err)
 }
 
-// SparkOverwrites implements [logstore.Overwritable].
+// SparkOverwrites implements [storekind.Overwritable].
 func (f *Folder) SparkOverwrites() bool { return f.backend.Traits().SparkOverwrites }
 
-// Encryption implements [logstore.Encrypter].
+// Encryption implements [storekind.Encrypter].
 func (f *Folder) Encryption(ctx context.Context, name string) (description string, err error) {
 	if err := ready(ctx, name); err != nil {
 		return "", err

@@ -41,7 +41,7 @@ func TemporaryName(key string) string {
 	return fmt.Sprintf("%s.%s.%016x.tmp", dir, base, rand.Uint64())
 }
 
-// An upload implements [logstore.AbsentUpload] and [logstore.PartUpload]. Each full part is sent by a goroutine of its
+// An upload implements [logstore.AbsentUpload] and [storekind.PartUpload]. Each full part is sent by a goroutine of its
 // own while the caller fills the next one. The memory limit bounds how many parts are under way. A file that fits into
 // one part is written by a single request.
 type upload struct {
@@ -81,14 +81,14 @@ func (f *Folder) Create(ctx context.Context, name string) (logstore.Upload, erro
 	return u, nil
 }
 
-// Held implements [logstore.PartUpload].
+// Held implements [storekind.PartUpload].
 func (u *upload) Held() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return cap(u.buffer) + int(u.inFlight) + u.plan.ChunkBytes
 }
 
-// Limit implements [logstore.PartUpload].
+// Limit implements [storekind.PartUpload].
 func (u *upload) Limit(bytes int64) {
 	u.limit = bytes
 	if !u.traits.Chunks || u.begun != nil {
@@ -107,7 +107,7 @@ func (u *upload) Limit(bytes int64) {
 // that it can retry the request. On Google, it is a whole chunk: the library never times out a file of only one.
 func (u *upload) FirstPartBytes() int { return u.firstPart }
 
-// Unconditional implements [logstore.PartUpload].
+// Unconditional implements [storekind.PartUpload].
 func (u *upload) Unconditional() { u.plan.Unconditional = true }
 
 // partSize returns the size at which the buffer is full.
@@ -325,7 +325,7 @@ func (u *upload) Discard() {
 	_ = u.Abort() // a lifecycle rule of the bucket, or a cleanup of the table, removes what is left
 }
 
-// Abort implements [logstore.PartUpload].
+// Abort implements [storekind.PartUpload].
 func (u *upload) Abort() error {
 	if u.begun != nil { // without the answer, the store would keep an upload whose id is lost
 		select {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -99,7 +100,7 @@ func TestUploadsKeepTheirLimit(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				u := created.(logstore.PartUpload)
+				u := created.(storekind.PartUpload)
 				u.Limit(limit)
 				piece := make([]byte, 1<<20)
 				for written := 0; written < size && err == nil; written += len(piece) {

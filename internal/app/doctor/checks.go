@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -161,7 +162,7 @@ func (e *exam) largeUpload(ctx context.Context) (string, error) {
 	data := make([]byte, largeBytes)
 	rand.Read(data)
 	name, begun := e.newFile(largeDir, "data"), time.Now()
-	if err := e.upload(ctx, name, data, logstore.PartUpload.Unconditional, logstore.Upload.Commit); err != nil {
+	if err := e.upload(ctx, name, data, storekind.PartUpload.Unconditional, logstore.Upload.Commit); err != nil {
 		return "the store writes each file as a whole", err
 	}
 	took := time.Since(begun)
@@ -185,7 +186,7 @@ func commitIfAbsent(u logstore.Upload) error {
 
 // upload streams a file, and calls end. If the store sends parts, it first calls prepare, unless that is nil.
 func (e *exam) upload(
-	ctx context.Context, name string, data []byte, prepare func(logstore.PartUpload), end func(logstore.Upload) error,
+	ctx context.Context, name string, data []byte, prepare func(storekind.PartUpload), end func(logstore.Upload) error,
 ) error {
 	creator, ok := e.store.(logstore.Creator)
 	if !ok {
@@ -196,7 +197,7 @@ func (e *exam) upload(
 		return err
 	}
 	defer u.Discard()
-	if parts, ok := u.(logstore.PartUpload); ok {
+	if parts, ok := u.(storekind.PartUpload); ok {
 		parts.Limit(0)
 		if prepare != nil {
 			prepare(parts)
@@ -234,7 +235,7 @@ func (e *exam) abortedUpload(ctx context.Context) (string, error) {
 		return "it needs a large upload", errors.ErrUnsupported
 	}
 	err := e.upload(ctx, e.newFile(largeDir, "aborted"), make([]byte, largeBytes), nil, func(u logstore.Upload) error {
-		if parts, ok := u.(logstore.PartUpload); ok {
+		if parts, ok := u.(storekind.PartUpload); ok {
 			return parts.Abort()
 		}
 		return nil
@@ -246,14 +247,14 @@ func (e *exam) abortedUpload(ctx context.Context) (string, error) {
 }
 
 func (e *exam) encryption(ctx context.Context) (string, error) {
-	small, err := logstore.Encryption(ctx, e.store, e.small)
+	small, err := storekind.Encryption(ctx, e.store, e.small)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return "the store doesn't say how it encrypts files", errors.ErrUnsupported
 	}
 	if err != nil || e.large == "" {
 		return small, err
 	}
-	large, err := logstore.Encryption(ctx, e.store, e.large)
+	large, err := storekind.Encryption(ctx, e.store, e.large)
 	if err == nil && large != small {
 		err = warning{fmt.Errorf("commits get %s, but data files get %s: check the store's settings", small, large)}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -165,5 +166,5 @@ func IsInForce(ctx context.Context, log *deltalog.Log, version int64) (bool, err
 	if errors.Is(err, logstore.ErrNotFound) { // the listing lags behind, so no checkpoint covers the commit
 		return true, nil
 	}
-	return place == deltalog.InForce, err
+	return place == logtail.InForce, err
 }

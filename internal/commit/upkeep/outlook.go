@@ -8,7 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 )
 
 const (
@@ -54,7 +54,7 @@ func (o *Outlook) LookAhead(ctx context.Context, logger *slog.Logger, log *delta
 		return
 	}
 	defer o.looking.Unlock()
-	if o.warned || now.Before(o.next) || logstore.ArbiterOf(log.Guarded()) != nil {
+	if o.warned || now.Before(o.next) || storekind.ArbiterOf(log.Guarded()) != nil {
 		return
 	}
 	o.next = now.Add(outlookEvery)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -179,7 +180,7 @@ func (u *upload) Write(p []byte) (int, error) {
 // Commit implements [logstore.Upload].
 func (u *upload) Commit() error { return u.store.keep(u.name, u.data, u.Upload.Commit()) }
 
-var _ logstore.PartUpload = (*upload)(nil)
+var _ storekind.PartUpload = (*upload)(nil)
 
 // Held returns how many bytes wait in memory.
 func (u *upload) Held() int {
@@ -189,23 +190,23 @@ func (u *upload) Held() int {
 	return len(u.data)
 }
 
-// Limit implements [logstore.PartUpload].
+// Limit implements [storekind.PartUpload].
 func (u *upload) Limit(bytes int64) {
-	if inner, ok := u.Upload.(logstore.PartUpload); ok {
+	if inner, ok := u.Upload.(storekind.PartUpload); ok {
 		inner.Limit(bytes)
 	}
 }
 
-// Unconditional implements [logstore.PartUpload].
+// Unconditional implements [storekind.PartUpload].
 func (u *upload) Unconditional() {
-	if inner, ok := u.Upload.(logstore.PartUpload); ok {
+	if inner, ok := u.Upload.(storekind.PartUpload); ok {
 		inner.Unconditional()
 	}
 }
 
-// Abort implements [logstore.PartUpload].
+// Abort implements [storekind.PartUpload].
 func (u *upload) Abort() error {
-	if inner, ok := u.Upload.(logstore.PartUpload); ok {
+	if inner, ok := u.Upload.(storekind.PartUpload); ok {
 		return inner.Abort()
 	}
 	u.Discard()

@@ -39,7 +39,7 @@ var features = map[string]feature{
 	"columnMapping":       {reader: 2, writer: 5, readers: true},
 	"identityColumns":     {writer: 6}, // the caller
 	"allowColumnDefaults": {},          // the caller
-	// The committer, if the store is a logstore.Arbiter: see checkCatalog.
+	// The committer, if the store is a storekind.Arbiter: see checkCatalog.
 	"catalogManaged":       {readers: true},
 	"catalogOwned-preview": {readers: true}, // as catalogManaged
 	"checkpointProtection": {},              // binds clean-ups of the log

@@ -1,4 +1,5 @@
-// Package logtail reads consecutive commits, and decides when a free name proves the end of a log.
+// Package logtail reads consecutive commits, and decides when a free name proves the end of a log. A [Place]
+// says whether a commit that got a free name is part of the table.
 package logtail
 
 import (

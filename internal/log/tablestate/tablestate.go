@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -82,5 +83,5 @@ func (s *State) CountAdded(actions []action.Action) {
 
 // New returns the state of the table in a store, before anything has been read.
 func New(store logstore.Store) *State {
-	return &State{Ledger: ledger.New(logstore.SparkOverwrites(store)), Strays: strays.NewRecent()}
+	return &State{Ledger: ledger.New(storekind.SparkOverwrites(store)), Strays: strays.NewRecent()}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -99,8 +100,8 @@ func useAll(ctx context.Context, s logstore.Store) error {
 	if err != nil {
 		return err
 	}
-	u.(logstore.PartUpload).Limit(1)
-	u.(logstore.PartUpload).Unconditional()
+	u.(storekind.PartUpload).Limit(1)
+	u.(storekind.PartUpload).Unconditional()
 	note(u.Write([]byte("two parts")))
 	note(nil, u.Commit())
 	return errors.Join(errs...)

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -28,7 +29,7 @@ func Store(s logstore.Store) logstore.Store {
 		g.slow = IfSilent // a second request would wait for the same disk
 		g.commits = IfSilent
 	}
-	if logstore.ArbiterOf(s) != nil {
+	if storekind.ArbiterOf(s) != nil {
 		g.commits = Never // each copy would be a proposal of its own
 	}
 	return g.public()

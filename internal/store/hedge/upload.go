@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -76,7 +77,7 @@ type (
 // public returns the upload with the optional methods that the inner one has.
 func (u *upload) public() logstore.Upload {
 	_, absent := u.inner.(logstore.AbsentUpload)
-	_, parts := u.inner.(logstore.PartUpload)
+	_, parts := u.inner.(storekind.PartUpload)
 	switch {
 	case absent && parts:
 		return struct {
@@ -119,7 +120,7 @@ func (u *upload) Write(p []byte) (written int, err error) {
 
 // bufferSize returns the size at which the buffer is full.
 func (u *upload) bufferSize() int {
-	if _, parts := u.inner.(logstore.PartUpload); !parts || u.sent > 0 {
+	if _, parts := u.inner.(storekind.PartUpload); !parts || u.sent > 0 {
 		return uploadBuffer
 	}
 	if inner, ok := u.inner.(interface{ FirstPartBytes() int }); ok {
@@ -209,7 +210,7 @@ func (u *upload) commit(put func(context.Context, string, []byte) error, commit 
 
 // unsent returns how much of what it has got the store may still have to send.
 func (u *upload) unsent() int64 {
-	if _, parts := u.inner.(logstore.PartUpload); parts {
+	if _, parts := u.inner.(storekind.PartUpload); parts {
 		return min(u.sent, int64(u.heldByStore()))
 	}
 	return u.sent
@@ -265,15 +266,15 @@ func (u *upload) heldByStore() (bytes int) {
 	return bytes
 }
 
-// Limit implements [logstore.PartUpload].
+// Limit implements [storekind.PartUpload].
 func (p partUpload) Limit(bytes int64) {
-	p.u.direct(func() { p.u.inner.(logstore.PartUpload).Limit(bytes - uploadBuffer) })
+	p.u.direct(func() { p.u.inner.(storekind.PartUpload).Limit(bytes - uploadBuffer) })
 }
 
-// Unconditional implements [logstore.PartUpload].
+// Unconditional implements [storekind.PartUpload].
 func (p partUpload) Unconditional() {
-	p.u.direct(p.u.inner.(logstore.PartUpload).Unconditional)
+	p.u.direct(p.u.inner.(storekind.PartUpload).Unconditional)
 }
 
-// Abort implements [logstore.PartUpload].
-func (p partUpload) Abort() error { return p.u.end(p.u.inner.(logstore.PartUpload).Abort) }
+// Abort implements [storekind.PartUpload].
+func (p partUpload) Abort() error { return p.u.end(p.u.inner.(storekind.PartUpload).Abort) }

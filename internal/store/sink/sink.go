@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -26,7 +27,7 @@ type Sink struct {
 // Create begins a file. Commit replaces any file of that name.
 func Create(ctx context.Context, store logstore.Store, name string) (*Sink, error) {
 	s, err := begin(ctx, store, name)
-	if u, ok := s.upload.(logstore.PartUpload); ok {
+	if u, ok := s.upload.(storekind.PartUpload); ok {
 		u.Unconditional()
 	}
 	return s, err
@@ -54,7 +55,7 @@ func begin(ctx context.Context, store logstore.Store, name string) (s *Sink, err
 // Limit sets how many bytes may wait in memory for a distant store. Write then waits instead of holding more. Stores
 // that can't stream ignore the limit.
 func (s *Sink) Limit(bytes int64) {
-	if u, ok := s.upload.(logstore.PartUpload); ok {
+	if u, ok := s.upload.(storekind.PartUpload); ok {
 		u.Limit(bytes)
 	}
 }

@@ -1,4 +1,5 @@
-// Package storekind tells how requests to a store should be planned. It looks through the store's wrappers.
+// Package storekind tells what kind of store a table is in: how requests to it should be planned, and what our own
+// stores can do beyond [logstore.Store]. It looks through the store's wrappers.
 package storekind
 
 import "github.com/deltaskip/deltaskip/logstore"

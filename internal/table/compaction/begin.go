@@ -17,7 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -47,7 +47,7 @@ func (c *compactor) beginKnown(ctx context.Context, o Options) error {
 		return err
 	}
 	managed := errors.Is(deltalog.CheckReadable(txn.Protocol), deltalog.ErrCatalogManaged)
-	if managed && !logstore.AllowsCompaction(c.table.Source.Table) {
+	if managed && !storekind.AllowsCompaction(c.table.Source.Table) {
 		return errNotAllowed
 	}
 	c.txn = txn

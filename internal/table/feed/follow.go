@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -53,7 +54,7 @@ func follow(ctx context.Context, log *deltalog.Log, b bounds, poll time.Duration
 // wait returns when a listing may find something new. waits counts the listings in vain since the last commit.
 func (f *follower) wait(ctx context.Context, waits int) error {
 	// In a table that always has news, asking first only takes time. A catalog knows of a commit before it is a file.
-	ask := (waits > 0 || f.missed) && logstore.ArbiterOf(f.store) == nil
+	ask := (waits > 0 || f.missed) && storekind.ArbiterOf(f.store) == nil
 	f.missed = waits > 0
 	for began := time.Now(); ; f.missed = true {
 		f.polls++

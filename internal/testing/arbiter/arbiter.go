@@ -21,8 +21,8 @@ const (
 	staged = logDir + "/_staged_commits"
 )
 
-// A Store is a [logstore.Arbiter]. It stages each commit in the store below under another name, and then proposes it to
-// a catalog in memory. The first commit of a table is written directly.
+// A Store is a [storekind.Arbiter]. It stages each commit in the store below under another name, and then proposes it
+// to a catalog in memory. The first commit of a table is written directly.
 type Store struct {
 	logstore.Store
 	// Propose, if set, is called for each proposal. arrives says whether the catalog gets the request. If answer is an
@@ -184,7 +184,7 @@ func (s *Store) decide(v int64, where, name string, size int) error {
 	return nil
 }
 
-// Publish implements [logstore.Arbiter].
+// Publish implements [storekind.Arbiter].
 func (s *Store) Publish(ctx context.Context) (int64, error) {
 	for {
 		v := s.Published() + 1

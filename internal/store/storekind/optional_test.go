@@ -1,12 +1,15 @@
-package logstore
+package storekind
 
 import (
 	"context"
 	"testing"
+
+	_ "github.com/deltaskip/deltaskip/internal/testing/seeded"
+	"github.com/deltaskip/deltaskip/logstore"
 )
 
 type countedSync struct {
-	Store
+	logstore.Store
 	calls int
 }
 
@@ -15,9 +18,9 @@ func (s *countedSync) SyncFolder(context.Context, string) error {
 	return nil
 }
 
-type wrapped struct{ Store }
+type wrapped struct{ logstore.Store }
 
-func (w wrapped) Unwrap() Store { return w.Store }
+func (w wrapped) Unwrap() logstore.Store { return w.Store }
 
 func TestSyncFolderLooksThroughWrappers(t *testing.T) {
 	s := &countedSync{}

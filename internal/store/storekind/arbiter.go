@@ -1,6 +1,10 @@
-package logstore
+package storekind
 
-import "context"
+import (
+	"context"
+
+	"github.com/deltaskip/deltaskip/logstore"
+)
 
 // An Arbiter is a Store that speaks for the catalog of its table. The versions of a catalog-managed table are decided
 // by the catalog: a file in the log's folder isn't a commit before the catalog has accepted it, and an accepted commit
@@ -15,11 +19,17 @@ import "context"
 // Without an Arbiter, tables with the feature catalogManaged can't be opened. Stores that wrap others are looked
 // through: see [ArbiterOf].
 type Arbiter interface {
-	Store
+	logstore.Store
 	// Publish copies accepted commits to their usual names in the log's folder, and reports them to the catalog. It
 	// returns the newest version up to which all commits are there. Programs call it in the background after a commit,
 	// and before they write a checkpoint. Concurrent calls are safe.
 	Publish(ctx context.Context) (newest int64, err error)
+}
+
+// ArbiterOf returns the first Arbiter among s and the stores that it wraps, or nil if there is none.
+func ArbiterOf(s logstore.Store) Arbiter {
+	a, _ := find[Arbiter](s)
+	return a
 }
 
 // A CompactionArbiter is an [Arbiter] whose catalog may allow its clients to compact the table. By default, the Delta
@@ -31,40 +41,7 @@ type CompactionArbiter interface {
 }
 
 // AllowsCompaction reports whether s, or a store that it wraps, is a [CompactionArbiter] that allows it.
-func AllowsCompaction(s Store) bool {
+func AllowsCompaction(s logstore.Store) bool {
 	a, ok := find[CompactionArbiter](s)
 	return ok && a.AllowsCompaction()
-}
-
-// A Wrapper is a Store that changes how another one is reached, but not what it is.
-type Wrapper interface {
-	Store
-	Unwrap() Store
-}
-
-// ArbiterOf returns the first Arbiter among s and the stores that it wraps, or nil if there is none.
-func ArbiterOf(s Store) Arbiter {
-	a, _ := find[Arbiter](s)
-	return a
-}
-
-// IsLocal reports whether s is a [Local] folder, or wraps one.
-func IsLocal(s Store) bool {
-	_, ok := find[*Local](s)
-	return ok
-}
-
-// find returns the first of s and the stores that it wraps that has a type or an optional interface.
-func find[T any](s Store) (found T, ok bool) {
-	for s != nil {
-		if found, ok = s.(T); ok {
-			return found, true
-		}
-		w, wraps := s.(Wrapper)
-		if !wraps {
-			break
-		}
-		s = w.Unwrap()
-	}
-	return found, false
 }
