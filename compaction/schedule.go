@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
@@ -90,5 +91,8 @@ func (e engine) BeginListing(
 func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
 	return e.committer.Commit(ctx, txn)
 }
+
+// Log lets compactions find the committer's SharedLimit.
+func (e engine) Log() *deltalog.Log { return e.committer.Log() }
 
 func (e engine) Domains() map[string]*action.DomainMetadata { return e.index.Head().Domains }

@@ -82,7 +82,7 @@ type result func(params []schema.Type) schema.Type
 
 type resolveFunc = func(args []Expr) ([]schema.Type, schema.Type, error)
 
-// signature returns the Resolve of a function with a fixed list of parameters. The last ones are optional; optional is
+// signature returns the resolver of a function with a fixed list of parameters. The last ones are optional; optional is
 // their number.
 func signature(out result, optional int, params ...param) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
@@ -94,7 +94,7 @@ func signature(out result, optional int, params ...param) resolveFunc {
 	}
 }
 
-// variadic returns the Resolve of a function whose last parameter can be repeated or omitted.
+// variadic returns the resolver of a function whose last parameter can be repeated or omitted.
 func variadic(out result, params ...param) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
 		least := len(params) - 1
@@ -223,7 +223,7 @@ func integral(k schema.Kind) bool { return k >= schema.Byte && k <= schema.Long 
 func numeric(k schema.Kind) bool  { return k >= schema.Byte && k <= schema.Decimal }
 func datetime(k schema.Kind) bool { return k >= schema.Date && k <= schema.TimestampNTZ }
 
-// checked returns a Resolve that also checks constant arguments.
+// checked returns a resolver that also checks constant arguments.
 func checked(resolve resolveFunc, check func(args []Expr) error) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
 		params, t, err := resolve(args)

@@ -90,7 +90,7 @@ func collectionArgument(args []Expr, n int, kinds ...schema.Kind) error {
 
 func untyped(e Expr) bool { return e.Type().Kind == schema.Invalid || e.Type().Kind == schema.Unknown }
 
-// ofCollection returns the Resolve of a function of one array or map.
+// ofCollection returns the resolver of a function of one array or map.
 func ofCollection(out result, kinds ...schema.Kind) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
 		if err := collectionArgument(args, 1, kinds...); err != nil {
@@ -111,7 +111,7 @@ func commonElement(a, b schema.Type) (schema.Type, bool) {
 		numeric(a.Kind) && numeric(b.Kind) || datetime(a.Kind) && datetime(b.Kind))
 }
 
-// withElement returns the Resolve of a function of an array and a value to look for.
+// withElement returns the resolver of a function of an array and a value to look for.
 func withElement(out result) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
 		if err := collectionArgument(args, 2, schema.Array); err != nil {
@@ -126,7 +126,7 @@ func withElement(out result) resolveFunc {
 	}
 }
 
-// ofSets returns the Resolve of a function that treats n arrays as sets. The elements must be equal only if they are
+// ofSets returns the resolver of a function that treats n arrays as sets. The elements must be equal only if they are
 // identical, which excludes floats: versions of Spark disagree on whether 0.0 and -0.0 are one element.
 func ofSets(out result, n int) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
@@ -146,7 +146,7 @@ func ofSets(out result, n int) resolveFunc {
 	}
 }
 
-// resolveElement is the Resolve of a function of an array and a position, or of a map and a key.
+// resolveElement is the resolver of a function of an array and a position, or of a map and a key.
 func resolveElement(args []Expr) ([]schema.Type, schema.Type, error) {
 	if err := collectionArgument(args, 2, schema.Array, schema.Map); err != nil {
 		return nil, schema.Type{}, err

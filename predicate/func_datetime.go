@@ -451,7 +451,7 @@ func dateOf(year, month, day int64) (int64, error) {
 	return civil.Days(year, int(month), int(day)), nil
 }
 
-// timestampParts returns the Resolve of functions that take year, month, day, hour, minute and second.
+// timestampParts returns the resolver of functions that take year, month, day, hour, minute and second.
 func timestampParts(result schema.Kind, optional int) resolveFunc {
 	seconds := func(t schema.Type) (schema.Type, bool) {
 		return decimalType(16, 6), numeric(t.Kind) || t.Kind == schema.String || t.Kind == schema.Void

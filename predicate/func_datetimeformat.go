@@ -19,7 +19,7 @@ const (
 	forPrinting = false
 )
 
-// withFormat returns a Resolve that rejects unsupported formats during binding, if the second argument is constant.
+// withFormat returns a resolver that rejects unsupported formats during binding, if the second argument is constant.
 func withFormat(parsing bool, resolve resolveFunc) resolveFunc {
 	return checked(resolve, func(args []Expr) error {
 		format, ok := literalAt(args, 1)

@@ -58,7 +58,7 @@ var nestedFunctions = []Function{
 	})},
 }
 
-// constructs returns the Resolve of a function that constructs a value of the type that result returns.
+// constructs returns the resolver of a function that constructs a value of the type that result returns.
 func constructs(result func(args []Expr) (schema.Type, error)) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
 		if slices.ContainsFunc(args, untyped) {

@@ -305,7 +305,7 @@ func validText(f func(string) (string, error)) evalFunc {
 
 var errInvalidUTF8 = &UnsupportedError{Reason: "invalid UTF-8 in a string function"}
 
-// texts returns the Resolve of a function whose first n arguments are either all binary or all strings. Further
+// texts returns the resolver of a function whose first n arguments are either all binary or all strings. Further
 // parameters follow.
 func texts(n, optional int, more ...param) resolveFunc {
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {

@@ -28,7 +28,7 @@ type Env struct {
 }
 
 // A Function is a scalar function of Spark with ANSI semantics. It is rewritten to other nodes (Rewrite), evaluated
-// (Eval), or not supported (Reason).
+// (Eval), or not supported (reason).
 type Function struct {
 	Name string // lower case; an alias is another name for the same function
 
@@ -41,7 +41,7 @@ type Function struct {
 	// result. It returns a [*BindError] if Spark rejects the call, and an [*UnsupportedError] if the call must become
 	// Opaque.
 	resolve func(args []Expr) (params []schema.Type, result schema.Type, err error)
-	// Eval computes the result. The arguments have the types that Resolve returned. An [*EvalError] is an ANSI runtime
+	// Eval computes the result. The arguments have the types that resolve returned. An [*EvalError] is an ANSI runtime
 	// error. An [*UnsupportedError] means that Spark may return a result that this engine can't compute.
 	Eval func(env *Env, args []Value, result schema.Type) (Value, error)
 	// NullIn means that the result is NULL if any argument is NULL. Eval is then never called with a NULL.
@@ -65,10 +65,10 @@ type Function struct {
 	Inexact bool
 
 	// reason is set for functions that Spark supports and this engine doesn't. It explains to users why a call becomes
-	// Opaque. Resolve may still be set, to determine the type of the call.
+	// Opaque. resolve may still be set, to determine the type of the call.
 	reason string
 	// volatile functions depend on more than their arguments and Env, such as rand, uuid and input_file_name. They have
-	// a Reason.
+	// a reason.
 	volatile bool
 	// present means that the result is never NULL.
 	present bool

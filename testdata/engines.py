@@ -1,4 +1,4 @@
-"""Lets the tests of the root package ask Spark and delta-rs. See CONTRIBUTING.md.
+"""Lets the tests of internal/testing/table ask Spark and delta-rs. See CONTRIBUTING.md.
 
 usage: engines.py JARS PORT
 

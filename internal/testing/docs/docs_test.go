@@ -181,6 +181,32 @@ func TestMapNamesFiles(t *testing.T) {
 	}
 }
 
+// TestTreeIsDrawn: CONTRIBUTING.md names the packages in each folder of internal.
+func TestTreeIsDrawn(t *testing.T) {
+	page := read(t, filepath.Join(root, "CONTRIBUTING.md"))
+	for _, folder := range foldersIn(t, filepath.Join(root, "internal")) {
+		drawn := regexp.MustCompile(`\n` + folder + `  .*((?:\n {11}.*)+)`).FindStringSubmatch(page)
+		want := foldersIn(t, filepath.Join(root, "internal", folder))
+		if drawn == nil || folder != "testing" && !slices.Equal(strings.Fields(drawn[1]), want) {
+			t.Errorf("the tree in CONTRIBUTING.md must list internal/%s with %s", folder, want)
+		}
+	}
+}
+
+// foldersIn returns the names of the folders in dir that aren't empty. Git leaves empty ones behind.
+func foldersIn(t *testing.T, dir string) (names []string) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		if inner, _ := os.ReadDir(filepath.Join(dir, e.Name())); len(inner) > 0 { // a file has none
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
 func read(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
