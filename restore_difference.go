@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/schema"
@@ -110,7 +111,7 @@ func (d *difference) remove(a *Add, at int64) {
 
 // validURI restores the escapes that a checkpoint has dropped from a path. Without them, Spark can't read the table.
 func validURI(path string) string {
-	if action.CheckURI(path) == nil {
+	if logpath.CheckURI(path) == nil {
 		return path
 	}
 	name, err := action.FileName(path)

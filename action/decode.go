@@ -10,6 +10,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
@@ -48,10 +49,6 @@ var ErrEmpty = errors.New("no action")
 // Every error except [ErrEmpty] is a [CorruptError].
 func Parse(text []byte) (Action, error) { return new(decoder).parse(text) }
 
-// MaxPathBytes limits the length of a path in the log, so that the paths of a batch fit in an Arrow array. It is far
-// more than stores allow.
-const MaxPathBytes = 16 << 10
-
 // decoders holds decoders for reuse. Otherwise each remove of a commit would allocate one.
 var decoders = sync.Pool{New: func() any { return new(decoder) }}
 
@@ -59,7 +56,7 @@ var decoders = sync.Pool{New: func() any { return new(decoder) }}
 // nil after an error, and if in doubt. The scanner refuses only two things that Parse accepts: a long path, and a null
 // for a member that identifies a file, beside a duplicate that has a value.
 func ParseLikeScanner(text []byte) Action {
-	if len(text) > MaxPathBytes {
+	if len(text) > logpath.MaxBytes {
 		return nil
 	}
 	d := decoders.Get().(*decoder)
@@ -246,9 +243,6 @@ func (d *decoder) string(to *string) {
 
 // asString converts bytes without copying them. They must not change while the string is in use.
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-// asBytes converts a string without copying it. The result must not be changed.
-func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 func (d *decoder) optionalString(to **string) {
 	var s string

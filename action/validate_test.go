@@ -3,7 +3,6 @@ package action
 import (
 	"bytes"
 	"errors"
-	"net/url"
 	"strings"
 	"testing"
 )
@@ -50,25 +49,6 @@ func TestMembersAreWrittenWithoutLineBreaks(t *testing.T) {
 	}
 }
 
-func TestCheckURI(t *testing.T) {
-	for _, path := range []string{
-		"a.parquet", "p=a%20b/f", "p=ä/f", "p=1/t=12:00/f", "./t=12:00/f", "a+b&c;d,e@f$'(*)!~", "/data/f", "file:/f",
-		"s3://bucket/f", "abfss://c@a.example/f", "http://[::1]:9000/f?signature=1",
-	} {
-		if err := CheckURI(path); err != nil {
-			t.Errorf("%s: %v", path, err)
-		}
-	}
-	for _, path := range []string{
-		"", "a b", "a\tb", "a\u00a0b", "100%", "%4", "%zz", `p=1\f`, `C:\t\f`, "t=12:00/f", "a:b", "a#b", "a?b", "[a]",
-		"{a}", "a|b", "\xff", "s3://bucket", "s3://bucket/a b",
-	} {
-		if CheckURI(path) == nil {
-			t.Errorf("%q is a URI", path)
-		}
-	}
-}
-
 // FuzzValidate checks that valid actions can be parsed again, and that every name has a path.
 func FuzzValidate(f *testing.F) {
 	for _, value := range []string{"1", "{\n}", "text", `"\ud800"`, "t=12:00/a b#?[1]%"} {
@@ -84,11 +64,6 @@ func FuzzValidate(f *testing.F) {
 			if _, err := Parse(line); Validate(a) == nil && (err != nil || bytes.Contains(line, []byte("\n"))) {
 				t.Errorf("%s is valid, but: %v", line, err)
 			}
-		}
-		_ = CheckURI(value)
-		path := (&url.URL{Path: "f" + value}).String()
-		if err := CheckURI(path); err != nil {
-			t.Errorf("%s: %v", path, err)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -97,7 +98,7 @@ func (s *seeker) pathAt(row int64) ([]byte, error) {
 		return nil, s.path.fail(corrupt("row %d has an add without a path", row))
 	}
 	path := s.path.bytes()
-	if err := action.CheckInside(path); err != nil {
+	if err := logpath.CheckInside(path); err != nil {
 		return nil, s.path.fail(err)
 	}
 	return path, nil

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -251,7 +251,7 @@ func (r *rowReader) enter(seen Seen) (there, dead bool, err error) {
 		return false, false, err
 	}
 	if r.path != nil {
-		if err := action.CheckInside(r.path.bytes()); err != nil {
+		if err := logpath.CheckInside(r.path.bytes()); err != nil {
 			return false, false, r.path.fail(err)
 		}
 	}

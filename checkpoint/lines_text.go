@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -57,7 +58,7 @@ func openText(ctx context.Context, store logstore.Store, name string, limit int6
 			return nil, t.fail(text.Line, corrupt("%v", err))
 		}
 		if line.Kind == logline.Add || line.Kind == logline.Remove {
-			if err := action.CheckInside(line.Path); err != nil {
+			if err := logpath.CheckInside(line.Path); err != nil {
 				return nil, t.fail(text.Line, err)
 			}
 		}

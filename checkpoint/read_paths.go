@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
@@ -80,7 +80,7 @@ func (l *latePaths) Path(i int) (string, error) {
 		return "", l.g.file.fail(l.g.group, l.g.path, corrupt("row %d has an add without a path", row))
 	}
 	name := text(r.paths, at)
-	if err := action.CheckInside(name); err != nil {
+	if err := logpath.CheckInside(name); err != nil {
 		return "", l.g.file.fail(l.g.group, l.g.path, err)
 	}
 	return unsafe.String(unsafe.SliceData(name), len(name)), nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -265,7 +266,7 @@ func (w *writer) isObsolete(r *rowReader) (bool, error) {
 	if !r.path.has() {
 		return false, r.path.fail(corrupt("its rows aren't actions of one kind"))
 	}
-	if err := action.CheckInside(r.path.bytes()); err != nil {
+	if err := logpath.CheckInside(r.path.bytes()); err != nil {
 		return false, r.path.fail(err)
 	}
 	if err := r.countAdd(); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 )
@@ -131,7 +131,7 @@ func (b *Builder) commit(path []byte, own bool) {
 
 // Append adds one file. The error is ErrFull, or reports a path longer than any store allows.
 func (b *Builder) Append(f *File) error {
-	if len(f.Path) > action.MaxPathBytes {
+	if len(f.Path) > logpath.MaxBytes {
 		return fmt.Errorf("a path of %d bytes is too long", len(f.Path))
 	}
 	if err := b.begin(); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
@@ -493,7 +493,7 @@ func referenceVector(v any) (id string, ok bool) {
 }
 
 // maxPathBytes has a name that no variable hides.
-const maxPathBytes = action.MaxPathBytes
+const maxPathBytes = logpath.MaxBytes
 
 var kindsOfActions = map[string]logline.Kind{
 	"add":                logline.Add,

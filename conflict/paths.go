@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 )
 
@@ -164,7 +165,7 @@ func (t *Transaction) declaresCompaction() bool {
 func checkRemovedPaths(actions []action.Action) error {
 	for _, a := range actions {
 		r, ok := a.(*action.Remove)
-		if !ok || action.CheckURI("./"+r.Path) == nil {
+		if !ok || logpath.CheckURI("./"+r.Path) == nil {
 			continue
 		}
 		if err := checkURI(r, r.Path); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -283,7 +284,7 @@ func checkNewFile(a action.Action, path string, partition map[string]*string) er
 }
 
 func checkURI(a action.Action, path string) error {
-	if err := action.CheckURI(path); err != nil {
+	if err := logpath.CheckURI(path); err != nil {
 		return &TransactionError{Path: path, Action: a.Name(), Reason: fmt.Sprintf(
 			"%s: %v: a path in the log is the file's name with percent escapes. Give new files and directories ASCII "+
 				"names: only for these is (&url.URL{Path: name}).String() safe from Spark's VACUUM", a.Name(), err)}

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -334,7 +335,7 @@ func checkPath(a action.Action, path string) error {
 	if adds && path == "" {
 		return &TransactionError{Action: a.Name(), Reason: "an add has no path"}
 	}
-	if err := action.CheckInside([]byte(path)); err != nil {
+	if err := logpath.CheckInside([]byte(path)); err != nil {
 		return &TransactionError{
 			Action: a.Name(), Path: path, Reason: err.Error() + ": give the path relative to the table's directory",
 		}

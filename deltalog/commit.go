@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
@@ -270,12 +271,12 @@ func parsePiece(
 func parseLine(text []byte, scanned *logline.Line, scan func([]byte) error) (action.Action, error) {
 	if bytes.HasPrefix(text, []byte(`{"remove":`)) {
 		if r, ok := action.ParseLikeScanner(text).(*action.Remove); ok {
-			return r, action.CheckInside(unsafe.Slice(unsafe.StringData(r.Path), len(r.Path)))
+			return r, logpath.CheckInside(unsafe.Slice(unsafe.StringData(r.Path), len(r.Path)))
 		}
 	}
 	err := scan(text)
 	if err == nil && (scanned.Kind == logline.Add || scanned.Kind == logline.Remove) {
-		err = action.CheckInside(scanned.Path)
+		err = logpath.CheckInside(scanned.Path)
 	}
 	if err != nil || scanned.Kind == logline.Add {
 		return nil, err

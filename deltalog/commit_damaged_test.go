@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -103,7 +104,7 @@ func checkLineOfCommit(t *testing.T, text []byte) {
 	var line logline.Line
 	want := line.Scan(text)
 	if want == nil && (line.Kind == logline.Add || line.Kind == logline.Remove) {
-		want = action.CheckInside(line.Path)
+		want = logpath.CheckInside(line.Path)
 	}
 	if want == nil && line.Kind != logline.Add && len(text) > 0 {
 		if _, err := action.Parse(text); !errors.Is(err, action.ErrEmpty) {

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
@@ -258,7 +259,7 @@ func (l *Log) changesIn(c *chunk, commits []CommitFile) ([]changingLine, error) 
 		if err == nil {
 			switch line.Kind {
 			case logline.Add, logline.Remove:
-				err = action.CheckInside(line.Path)
+				err = logpath.CheckInside(line.Path)
 				change.size = storedadds.SizeIn(text)
 				change.file = fileActionOf(filehash.KeyOf(line.Path, line.DeletionVector), &line)
 			case logline.CommitInfo, logline.Metadata, logline.Protocol, logline.Txn,

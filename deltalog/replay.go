@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
@@ -203,7 +204,7 @@ func (r *replay) scan(c *chunk, commits []CommitFile, store logstore.Store) (chu
 		}
 		switch line.Kind {
 		case logline.Add, logline.Remove:
-			if err := action.CheckInside(line.Path); err != nil {
+			if err := logpath.CheckInside(line.Path); err != nil {
 				return f, damaged(store, *file, int(at.line), err)
 			}
 			key := filehash.KeyOf(line.Path, line.DeletionVector)

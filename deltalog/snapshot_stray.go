@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -64,7 +65,7 @@ func (s *Snapshot) Remover(path, vector []byte) (version int64, found bool) {
 		return version, found
 	}
 	// Nothing had shown the replay that the checkpoint has escapes: see [strays.Recent.WantPlain].
-	commit, found := s.bareRemover(action.AppendCanonicalPath(nil, path), path, vector)
+	commit, found := s.bareRemover(logpath.AppendCanonical(nil, path), path, vector)
 	if !found || s.replay.writers[commit].isExact {
 		return 0, false
 	}

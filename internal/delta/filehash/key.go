@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 )
 
 // A Key identifies a file within one process. Two files of a table practically never have the same key by chance.
@@ -21,7 +22,7 @@ func KeyOf(path, deletionVector []byte) Key {
 		return xxh3.HashString128Seed(action.ReplayPath(unsafe.String(unsafe.SliceData(path), len(path))), ^seed)
 	}
 	var stack [512]byte
-	text := action.AppendReplayPath(stack[:0], path)
+	text := logpath.AppendReplay(stack[:0], path)
 	text = append(text, 0)
 	text = append(text, deletionVector...)
 	return xxh3.Hash128Seed(text, seed)

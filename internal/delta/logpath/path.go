@@ -1,4 +1,6 @@
-package action
+// Package logpath spells, compares and checks the paths in the actions of a log. They are URIs, and one file has many
+// spellings.
+package logpath
 
 import (
 	"bytes"
@@ -8,22 +10,23 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"unsafe"
 )
 
-// CanonicalPath returns a canonical spelling of a path. Two paths may name the same data file if their canonical
+// Canonical returns a canonical spelling of a path. Two paths may name the same data file if their canonical
 // spellings are equal. Percent escapes are resolved. "file:/x", "file:///x" and "/x" are the same, and so are "a//b",
 // "./a/b" and "a/b". A percent sign that does not begin an escape is kept.
 //
-// Log replay distinguishes more paths. Use [ReplayPath] to find out whether an action replaces another.
-func CanonicalPath(path string) string {
+// Log replay distinguishes more paths. Use [Replay] to find out whether an action replaces another.
+func Canonical(path string) string {
 	if strings.IndexByte(path, '%') < 0 && !strings.HasPrefix(path, "file:") && !unclean(asBytes(path)) {
 		return path
 	}
-	return string(AppendCanonicalPath(nil, []byte(path)))
+	return string(AppendCanonical(nil, []byte(path)))
 }
 
-// AppendCanonicalPath is like [CanonicalPath], for bytes. It appends to dst and returns the extended buffer.
-func AppendCanonicalPath(dst, path []byte) []byte {
+// AppendCanonical is like [Canonical], for bytes. It appends to dst and returns the extended buffer.
+func AppendCanonical(dst, path []byte) []byte {
 	if rest, ok := bytes.CutPrefix(path, []byte("file:")); ok && bytes.HasPrefix(rest, []byte("/")) {
 		path = rest
 		if bytes.HasPrefix(path, []byte("///")) { // an empty authority
@@ -124,7 +127,7 @@ func CheckInside(uri []byte) error {
 		return nil // nearly all paths
 	}
 	text := string(uri)
-	if name := path.Clean(CanonicalPath(text)); name == ".." || strings.HasPrefix(name, "../") {
+	if name := path.Clean(Canonical(text)); name == ".." || strings.HasPrefix(name, "../") {
 		return fmt.Errorf("path %q: %w", text, ErrOutside)
 	}
 	return nil
@@ -136,7 +139,7 @@ func FileName(uri string) (string, error) {
 	if hasScheme(uri) {
 		return "", fmt.Errorf("path %q is absolute: %w", uri, ErrOutside)
 	}
-	name := path.Clean(CanonicalPath(uri))
+	name := path.Clean(Canonical(uri))
 	if !fs.ValidPath(name) || name == "." || strings.IndexByte(name, 0) >= 0 {
 		return "", fmt.Errorf("path %q: %w", uri, ErrOutside)
 	}
@@ -154,3 +157,6 @@ func hasScheme(uri string) bool {
 }
 
 func isLetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' }
+
+// asBytes converts a string without copying it. The result must not be changed.
+func asBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

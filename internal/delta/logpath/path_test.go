@@ -1,4 +1,4 @@
-package action
+package logpath
 
 import (
 	"errors"
@@ -36,10 +36,10 @@ func TestCanonicalPath(t *testing.T) {
 		"s3://b":            "s3://b",
 		"file:////a//b":     "//a/b",
 	} {
-		if got := CanonicalPath(path); got != want {
+		if got := Canonical(path); got != want {
 			t.Errorf("%q: got %q, want %q", path, got, want)
 		}
-		if got := string(AppendCanonicalPath([]byte("before "), []byte(path))); got != "before "+want {
+		if got := string(AppendCanonical([]byte("before "), []byte(path))); got != "before "+want {
 			t.Errorf("%q: appended %q", path, got)
 		}
 	}
@@ -99,7 +99,7 @@ func FuzzPath(f *testing.F) {
 	f.Add("p=a%20b/c%2Fd%zz%")
 	f.Add("file:///x/../%2e%2e/y")
 	f.Fuzz(func(t *testing.T, path string) {
-		got := CanonicalPath(path)
+		got := Canonical(path)
 		want, err := url.PathUnescape(path)
 		if err == nil && !strings.HasPrefix(path, "file:") && !strings.Contains(want, "/.") &&
 			!strings.Contains(want, "//") && !strings.HasPrefix(want, "./") && got != want {
@@ -157,16 +157,16 @@ func TestReplayPath(t *testing.T) {
 	}
 	known := map[string]string{}
 	for _, line := range lines {
-		want := ReplayPath(line.paths[0])
+		want := Replay(line.paths[0])
 		if other, ok := known[want]; ok {
 			t.Errorf("%s: %q is the same as of %s", line.what, want, other)
 		}
 		known[want] = line.what
 		for _, path := range line.paths {
-			if got := ReplayPath(path); got != want {
+			if got := Replay(path); got != want {
 				t.Errorf("%s: %q is %q, want %q", line.what, path, got, want)
 			}
-			if got := string(AppendReplayPath([]byte("before "), []byte(path))); got != "before "+want {
+			if got := string(AppendReplay([]byte("before "), []byte(path))); got != "before "+want {
 				t.Errorf("%s: %q: appended %q", line.what, path, got)
 			}
 		}
@@ -178,11 +178,11 @@ func FuzzReplayPath(f *testing.F) {
 	f.Add("/a%20b/%2F/../ä")
 	f.Add("s3://b//a/./c")
 	f.Fuzz(func(t *testing.T, path string) {
-		once := ReplayPath(path)
-		if twice := ReplayPath(once); twice != once {
+		once := Replay(path)
+		if twice := Replay(once); twice != once {
 			t.Errorf("%q is %q, which is %q", path, once, twice)
 		}
-		if appended := string(AppendReplayPath(nil, []byte(path))); appended != once {
+		if appended := string(AppendReplay(nil, []byte(path))); appended != once {
 			t.Errorf("%q is %q, and %q as bytes", path, once, appended)
 		}
 	})

@@ -1,4 +1,4 @@
-package action
+package logpath
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// ReplayPath returns the spelling by which log replay distinguishes files, as in Delta on Spark. An add or remove
+// Replay returns the spelling by which log replay distinguishes files, as in Delta on Spark. An add or remove
 // replaces an earlier action only if both have the same replay path and the same deletion vector.
 //
 // Percent escapes are not resolved. So "p=ä/f" and "p=%C3%A4/f" are two files in log replay, although they name the
@@ -20,16 +20,16 @@ import (
 // Local paths are the exception: "/x", "file:/x" and "file:///x" are one file, as in Delta's golden tables, although
 // Spark's default replay mostly distinguishes "file:/x" from the other two.
 //
-// Use [CanonicalPath] to find out whether two paths may name the same data file.
-func ReplayPath(path string) string {
+// Use [Canonical] to find out whether two paths may name the same data file.
+func Replay(path string) string {
 	if isReplayPath(asBytes(path)) {
 		return path
 	}
 	return replayPath(path)
 }
 
-// AppendReplayPath is like [ReplayPath], for bytes. It appends to dst and returns the extended buffer.
-func AppendReplayPath(dst, path []byte) []byte {
+// AppendReplay is like [Replay], for bytes. It appends to dst and returns the extended buffer.
+func AppendReplay(dst, path []byte) []byte {
 	if isReplayPath(path) {
 		return append(dst, path...)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/backlog"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
@@ -310,5 +311,5 @@ func (r *recent) mayBeDropped(add *action.Add, added int64) bool {
 	wasRemovedBare := func(path []byte) bool { return r.histories[filehash.KeyOf(path, nil)].stray > added }
 	return r.missed[filehash.DataFile(path)] > added ||
 		add.DeletionVector != nil && wasRemovedBare(path) ||
-		strings.Contains(add.Path, "%") && wasRemovedBare(action.AppendCanonicalPath(nil, path))
+		strings.Contains(add.Path, "%") && wasRemovedBare(logpath.AppendCanonical(nil, path))
 }

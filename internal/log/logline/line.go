@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/value/jsonindex"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
@@ -167,7 +167,7 @@ func (l *Line) fileAt(s []byte, i int, r Facts) int {
 		switch c := jsonscan.At(s, i); {
 		case id == pathKey:
 			end := l.textAt(s, i, &l.Path, &l.path)
-			if end >= 0 && len(l.Path) > action.MaxPathBytes {
+			if end >= 0 && len(l.Path) > logpath.MaxBytes {
 				return l.fail(i, "a path that is too long")
 			}
 			return end

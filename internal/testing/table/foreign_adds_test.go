@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -324,7 +325,7 @@ func TestRestoreBehindRespelledPaths(t *testing.T) {
 					}
 					s.expect("true", "1:a 2:a")
 					s.checkpoint(func(add *action.Add) {
-						if err := action.CheckURI(add.Path); err != nil && name == "whole file" {
+						if err := logpath.CheckURI(add.Path); err != nil && name == "whole file" {
 							t.Errorf("a file that comes back needs a valid path: %v", err)
 						}
 					})
