@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -99,7 +100,7 @@ func (c *statsColumn) mayHaveLostBounds(row int, from *source) bool {
 // left out of partitionValues_parsed. Other programs skip files by its values and take NULL for NULL, so neither an
 // instant nor NULL would be right. Without the column they read the text.
 func mayBeLocal(c *schema.Column, zone *time.Location) bool {
-	return c.Type.Kind == schema.Timestamp && (zone == nil || zone == colstats.UnknownZone)
+	return c.Type.Kind == schema.Timestamp && (zone == nil || zone == civil.UnknownZone)
 }
 
 // mayMeanTwo reports whether a text in a partition column may stand for two values. An empty binary value is written

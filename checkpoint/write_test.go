@@ -32,6 +32,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/schema"
@@ -582,7 +583,7 @@ func TestPartitionTimesOfAnUnknownZone(t *testing.T) {
 		want      string // the typed value; empty if the column must be absent
 	}{
 		{"unknown", "timestamp", nil, ""},
-		{"said to be unknown", "timestamp", colstats.UnknownZone, ""},
+		{"said to be unknown", "timestamp", civil.UnknownZone, ""},
 		{"known", "timestamp", berlin, "2020-06-30T22:00:00Z"},
 		{"needless", "timestamp_ntz", nil, "2020-07-01T00:00:00"},
 		{"bytes, of which none may be NULL", "binary", nil, ""},

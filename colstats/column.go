@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/delta/statsname"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -383,7 +384,7 @@ func (c *columnBuilder) readInteger(value []byte, quoted bool) (lo, hi int64, ok
 			return 0, 0, false
 		}
 		// A statistic without an offset may have been written in any zone.
-		t, ok := parseTimestamp(value, kind == schema.TimestampNTZ, UnknownZone)
+		t, ok := parseTimestamp(value, kind == schema.TimestampNTZ, civil.UnknownZone)
 		if t.day {
 			// Exact, because it is midnight of a date.
 			return t.lo, t.hi, ok && kind == schema.TimestampNTZ && c.maybeDate

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
 // stats writes the statistics of the column c in a file of ten rows without NULL. An empty bound is left out.
@@ -469,7 +470,7 @@ func TestPartitionValues(t *testing.T) {
 			"[1900-02-20T17:00:00Z, 1900-02-20T17:00:00Z], no NULL"},
 		{"timestamps without a zone, in a known one", "timestamp", text("2024-02-20 17:00:00"), newYork,
 			"[2024-02-20T22:00:00Z, 2024-02-20T22:00:00Z], no NULL"},
-		{"timestamps without a zone, in an unknown one", "timestamp", text("2024-02-20 17:00:00"), UnknownZone,
+		{"timestamps without a zone, in an unknown one", "timestamp", text("2024-02-20 17:00:00"), civil.UnknownZone,
 			"[2024-02-19T23:00:00Z, 2024-02-21T11:00:00Z], no NULL"},
 		{"an hour that clocks showed twice", "timestamp", text("2024-11-03 01:30:00"), newYork,
 			"[2024-11-03T05:30:00Z, 2024-11-03T06:30:00Z], no NULL"},

@@ -44,7 +44,7 @@ func TestParseTimestamp(t *testing.T) {
 		}
 		padded := []byte(text + "99999999") // digits beyond the text must not count, and needn't exist
 		for _, b := range [][]byte{padded[:len(text)], slices.Clip(padded[:len(text)])} {
-			got, ok := parseTimestamp(b, false, UnknownZone)
+			got, ok := parseTimestamp(b, false, civil.UnknownZone)
 			if !ok || got.lo != want-slack || got.hi != want+slack {
 				t.Fatalf("%q: %d to %d (%t), want %d", text, got.lo, got.hi, ok, want)
 			}

@@ -6,10 +6,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
-// UnknownZone is the value of Options.Zone for partition values that were written in an unknown time zone. A nil Zone
-// means the same.
-var UnknownZone = civil.UnknownZone
-
 // inZone returns the first and the last instant, in seconds, at which a clock in zone may have shown the time local.
 // They differ near clock changes, because writers disagree there. If the zone's offset isn't known, they span every
 // possible offset.

@@ -7,6 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
@@ -279,7 +280,7 @@ func (t *candidate) pack() error {
 		vectors[i] = t.deleted(path)
 	}
 	files, descriptors, err :=
-		deletionvector.Pack(vectors, deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(t.metadata)})
+		deletionvector.Pack(vectors, deletionvector.PackOptions{Prefix: filename.PrefixFor(t.metadata)})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -89,7 +90,7 @@ func checkConstraint(sql string, table *schema.Table) error {
 
 func checkStatsColumns(list string, table *schema.Table) error {
 	var seen []*schema.Column
-	for _, path := range schema.SplitNames(list) {
+	for _, path := range sqltext.SplitNames(list) {
 		c, err := table.Lookup(path...)
 		switch {
 		case err != nil:

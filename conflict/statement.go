@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/data/confirm"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/delta/marks"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
@@ -148,7 +149,7 @@ func (e Engine) MarkRows(
 	if lost != nil {
 		return nil, nil, lost
 	}
-	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(txn.Metadata)}
+	o := deletionvector.PackOptions{Prefix: filename.PrefixFor(txn.Metadata)}
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{deleted}, o)
 	if err != nil {
 		return nil, nil, fmt.Errorf("marking rows of %s: %w", file.Path, err)

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -274,7 +274,7 @@ func TestSharedWinnersAreReadByEachCheckersRules(t *testing.T) {
 		want Outcome
 	}{
 		"UTC": {time.UTC, Conflicting}, "two hours east": {time.FixedZone("east", 7200), Clear},
-		"unknown": {colstats.UnknownZone, Conflicting}, "not told": {nil, Conflicting},
+		"unknown": {civil.UnknownZone, Conflicting}, "not told": {nil, Conflicting},
 	} {
 		c := checker(t, log, Options{Mode: Stats, Table: "t", Cache: cache, Memory: mem, PartitionZone: tt.zone})
 		txn := race{

@@ -130,7 +130,11 @@ func TestPatchedFileEqualsOneThatIsWrittenAnew(t *testing.T) {
 	columns := [][]string{nil, {"i"}, {"m", "x"}, {"d", "r"}, {"i", "x", "d", "r", "m"}}
 	for _, names := range allcases.Sample(3, columns) {
 		w := table.NewMover(t.Context(), store, Options{Allocator: arrowtest.Allocator(t)}, add)
-		patch := Patch{deletionvector.Of(positions...), names, []arrow.RecordBatch{first, rest}}
+		patch := datacolumn.Patch{
+			Positions: deletionvector.Of(positions...),
+			Columns:   names,
+			Rows:      []arrow.RecordBatch{first, rest},
+		}
 		written, err := w.Patch(source, add, patch)
 		adds, closing := w.Close()
 		if err != nil || closing != nil || !written {
@@ -169,7 +173,7 @@ func TestPatchEncodesOnlyWhatChanges(t *testing.T) {
 		{"r": {"l": []}}, {"i": -3, "x": 1, "d": "3.00"}]`, long))
 	names := []string{"i", "x", "d", "r", "m"}
 	p := &patcher{w: table.NewMover(t.Context(), store, Options{}, add), positions: []int64{1, 2, 5, 6, 9, 11}}
-	if err := p.prepare(Patch{Columns: names, Rows: []arrow.RecordBatch{batch}}); err != nil {
+	if err := p.prepare(datacolumn.Patch{Columns: names, Rows: []arrow.RecordBatch{batch}}); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
@@ -191,7 +195,7 @@ func TestPatchEncodesOnlyWhatChanges(t *testing.T) {
 func TestFileWithNaNIsNotPatched(t *testing.T) {
 	table, store, add := largeGroups(t, `"NaN"`)
 	w := table.NewMover(t.Context(), store, Options{}, add)
-	written, err := w.Patch(rows.Source{Table: store}, add, Patch{})
+	written, err := w.Patch(rows.Source{Table: store}, add, datacolumn.Patch{})
 	if adds, closing := w.Close(); written || err != nil || closing != nil || len(adds) > 0 {
 		t.Error(written, err, adds, closing)
 	}

@@ -17,13 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// A Patch gives some rows of a data file new values in some columns.
-type Patch struct {
-	Positions *deletionvector.Vector // of the rows in the file
-	Columns   []string               // the columns in which a row may change
-	Rows      []arrow.RecordBatch    // from [Table.Conform] or Updated: a row for each position, in ascending order
-}
-
 // MayPatch reports whether [Writer.Patch] may accept a file, as far as its add action tells.
 func MayPatch(add *action.Add) bool { return add.DeletionVector == nil && add.Size >= largeGroupBytes }
 
@@ -32,7 +25,7 @@ func MayPatch(add *action.Add) bool { return add.DeletionVector == nil && add.Si
 //
 // Patch writes nothing and returns false if the file is small, has deleted rows, or has a row group that
 // [Writer.CopyRows] would not copy for another reason than its size. It also does so if a partition column changes.
-func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (written bool, err error) {
+func (w *Writer) Patch(source rows.Source, add *action.Add, patch datacolumn.Patch) (written bool, err error) {
 	if w.closed {
 		return false, cmp.Or(w.failed, errClosed)
 	}
@@ -61,7 +54,7 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch Patch) (writte
 
 var errNotCopied = errors.New("the bytes of a row group can't be copied")
 
-// A patcher applies a [Patch].
+// A patcher applies a [datacolumn.Patch].
 type patcher struct {
 	w         *Writer
 	fields    []int         // for each column of the patch: its position in the data file
@@ -72,7 +65,7 @@ type patcher struct {
 }
 
 // prepare finds the patch's columns, and joins their values.
-func (p *patcher) prepare(patch Patch) error {
+func (p *patcher) prepare(patch datacolumn.Patch) error {
 	t := p.w.t
 	for _, name := range patch.Columns {
 		field := indexOf(t.files, name)

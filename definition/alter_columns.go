@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -180,7 +181,7 @@ func (d *Draft) DropColumns(columns ...string) error {
 
 func (d *Draft) checkDroppable(at place) error {
 	column := sqlName(at.path)
-	cluster := schema.SplitNames(strings.Join(logicalNames(d.table, d.cluster), ","))
+	cluster := sqltext.SplitNames(strings.Join(logicalNames(d.table, d.cluster), ","))
 	switch {
 	case d.partitionIndex(at.path) >= 0:
 		return invalid("column %s: the table is partitioned by it", column)
@@ -246,7 +247,7 @@ func (d *Draft) find(fields *[]*schema.Field, column string) (place, error) {
 		return place{}, invalid("column %s: to rename or drop columns, first set property %s to name",
 			column, mappingMode)
 	}
-	paths := schema.SplitNames(column)
+	paths := sqltext.SplitNames(column)
 	if len(paths) != 1 || len(paths[0]) == 0 {
 		return place{}, invalid("%q is not the name of one column: put names with commas in back quotes", column)
 	}
@@ -272,7 +273,7 @@ func greatestID(m *action.Metadata) int {
 func (d *Draft) moveStatistics(from, to []string) {
 	var names []string
 	moved := false
-	for _, path := range schema.SplitNames(d.metadata.Configuration[property.StatsColumns]) {
+	for _, path := range sqltext.SplitNames(d.metadata.Configuration[property.StatsColumns]) {
 		if !hasPrefix(path, from) {
 			names = append(names, sqlName(path))
 			continue

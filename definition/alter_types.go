@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -123,7 +124,7 @@ func (s slot) hasLength() bool {
 
 // slotOf finds the type of a column that is written as in SQL.
 func slotOf(fields []*schema.Field, column string) (at slot, err error) {
-	paths := schema.SplitNames(column)
+	paths := sqltext.SplitNames(column)
 	if len(paths) != 1 || len(paths[0]) == 0 {
 		return at, invalid("%q is not the name of one column: put names with commas in back quotes", column)
 	}

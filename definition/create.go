@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
-	"github.com/deltaskip/deltaskip/schema"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 )
 
 // Create creates a table, unless there is one. It returns false if the table existed before, or if another writer
@@ -50,7 +50,7 @@ func Transaction(s *arrow.Schema, o Options) (*conflict.Transaction, error) {
 // text.
 func parameters(actions []action.Action, o Options) []byte {
 	clusterBy := []string{}
-	for _, path := range schema.SplitNames(strings.Join(o.ClusterBy, ",")) {
+	for _, path := range sqltext.SplitNames(strings.Join(o.ClusterBy, ",")) {
 		clusterBy = append(clusterBy, strings.Join(path, "."))
 	}
 	var p struct {

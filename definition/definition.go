@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -255,7 +256,7 @@ func clustering(t *schema.Table, names []string) (*action.DomainMetadata, error)
 	if len(t.PartitionColumns) > 0 {
 		return nil, invalid("a table is either partitioned or clustered, not both")
 	}
-	paths := schema.SplitNames(strings.Join(names, ","))
+	paths := sqltext.SplitNames(strings.Join(names, ","))
 	if len(paths) > maxClusterColumns {
 		return nil, invalid("a table is clustered by up to %d columns, not by %d", maxClusterColumns, len(paths))
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strconv"
 
 	"github.com/google/uuid"
 
@@ -56,18 +55,4 @@ func relativePath(prefix string, id uuid.UUID) (name string, absolute bool, err 
 		return "", false, corrupt(0, "prefix %q is not a relative path", prefix)
 	}
 	return name, false, nil
-}
-
-// PrefixFor returns the prefix for a new file of vectors, for [PackOptions]: a random one if the table wants its files
-// spread.
-func PrefixFor(m *action.Metadata) string {
-	if !m.Enabled("delta.randomizeFilePrefixes") {
-		return ""
-	}
-	length, err := strconv.Atoi(m.Configuration["delta.randomPrefixLength"])
-	if err != nil || length < 1 {
-		length = 2
-	}
-	id := uuid.New()
-	return fmt.Sprintf("%x", id[:])[:min(length, 12)]
 }

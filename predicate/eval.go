@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javamath"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -160,14 +161,10 @@ func evalNear(e Expr, env *Env, row Row) (v Value, slack float64, err error) {
 	}
 	v, err = Approximate(call, env, row)
 	if err == nil && !v.Null && !math.IsNaN(v.F) {
-		slack = Slack(v.F)
+		slack = javamath.Slack(v.F)
 	}
 	return v, slack, err
 }
-
-// Slack is the maximum difference between f and Spark's result, if f is the result of a function that is
-// [Function.Inexact].
-func Slack(f float64) float64 { return math.Abs(f)*0x1p-40 + 0x1p-1000 }
 
 // holds reports whether the operator is TRUE for two operands, given the result of comparing them.
 func (op CompareOp) holds(order int) bool {
@@ -251,7 +248,7 @@ func evalCall(e *Call, env *Env, row Row) (Value, error) {
 }
 
 // Approximate evaluates a bound call like [Eval], but also supports functions that are [Function.Inexact]. For these,
-// Spark's result is within [Slack].
+// Spark's result is within [javamath.Slack].
 func Approximate(e *Call, env *Env, row Row) (Value, error) {
 	args, null, err := evalArgs(e, env, row)
 	if err != nil || null {

@@ -60,7 +60,7 @@ type Function struct {
 	named  bool         // an argument is the name of a time zone
 	lambda string       // SQL of the lambda that follows the first argument; see binder.lambda
 	clock  bool         // depends on Env.Now if called without arguments
-	// Inexact means that the result is a double, and that Spark's result may differ from that of Eval by up to [Slack].
+	// Inexact means that the result is a double, and that Spark's result may differ from that of Eval by up to [javamath.Slack].
 	// Equality with such a result proves nothing, and calls are not folded to literals.
 	Inexact bool
 

@@ -2,7 +2,8 @@ package schema
 
 import (
 	"strconv"
-	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 )
 
 // defaultIndexedColumns is the default of delta.dataSkippingNumIndexedCols.
@@ -19,7 +20,7 @@ func (t *Table) StatisticsColumns() []*Column {
 		most = n
 	}
 	wanted := map[*Column]bool{}
-	for _, path := range SplitNames(names) {
+	for _, path := range sqltext.SplitNames(names) {
 		if c, err := t.Lookup(path...); err == nil {
 			wanted[c] = true
 		}
@@ -44,50 +45,4 @@ func (t *Table) StatisticsColumns() []*Column {
 	const parentWanted = false // the top level has no parent
 	walk(nil, t.Fields, parentWanted)
 	return columns
-}
-
-// SplitNames splits a list of columns as SQL writes them, such as "a, b.c, `x.y`", into paths for [Table.Lookup].
-func SplitNames(list string) [][]string {
-	var paths [][]string
-	var path []string
-	var name strings.Builder
-	quoted, wasQuoted := false, false
-	end := func() {
-		s := name.String()
-		if !wasQuoted {
-			s = strings.TrimSpace(s)
-		}
-		path = append(path, s)
-		name.Reset()
-		wasQuoted = false
-	}
-	for i := 0; i < len(list); i++ {
-		switch c := list[i]; {
-		case c == '`' && quoted && i+1 < len(list) && list[i+1] == '`':
-			name.WriteByte(c)
-			i++
-		case c == '`':
-			quoted = !quoted
-			if quoted {
-				name.Reset()
-			}
-			wasQuoted = true
-		case quoted:
-			name.WriteByte(c)
-		case c == '.':
-			end()
-		case c == ',':
-			end()
-			paths = append(paths, path)
-			path = nil
-		case wasQuoted: // white space after a quoted name
-		default:
-			name.WriteByte(c)
-		}
-	}
-	end()
-	if len(path) > 1 || path[0] != "" {
-		paths = append(paths, path)
-	}
-	return paths
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -130,7 +131,7 @@ func TestBugs(t *testing.T) {
 						t.Fatal(err)
 					}
 				case zoned:
-					o.Zone = colstats.UnknownZone
+					o.Zone = civil.UnknownZone
 				}
 				ours, err := table.survivors(t, c.SQL, o, vectorized.Options{})
 				kept := slices.Contains(ours, c.File)

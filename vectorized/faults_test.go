@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
+	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -53,7 +54,7 @@ func TestFaults(t *testing.T) {
 				t.Fatalf("line %d: %v", i+1, err)
 			}
 		case "zone":
-			if f.zone = colstats.UnknownZone; rest != "unknown" {
+			if f.zone = civil.UnknownZone; rest != "unknown" {
 				if f.zone, err = time.LoadLocation(rest); err != nil {
 					t.Fatalf("line %d: %v", i+1, err)
 				}

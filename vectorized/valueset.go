@@ -3,6 +3,7 @@ package vectorized
 import (
 	"math"
 
+	"github.com/deltaskip/deltaskip/internal/value/javamath"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -125,11 +126,11 @@ func (s *valueSet) blur() {
 	s.exact = false
 	if s.hasLo {
 		s.lo.F = min(s.lo.F, math.MaxFloat64)
-		s.lo.F -= predicate.Slack(s.lo.F)
+		s.lo.F -= javamath.Slack(s.lo.F)
 	}
 	if s.hasHi {
 		s.hi.F = max(s.hi.F, -math.MaxFloat64)
-		s.hi.F += predicate.Slack(s.hi.F)
+		s.hi.F += javamath.Slack(s.hi.F)
 	}
 }
 

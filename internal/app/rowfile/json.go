@@ -11,6 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -217,7 +218,7 @@ func adviseVariant(err error, known names) {
 	if !ok || bad.Column == "" || !strings.HasPrefix(bad.Reason, "expected ") {
 		return
 	}
-	column := schema.SplitNames(bad.Column)[0][0]
+	column := sqltext.SplitNames(bad.Column)[0][0]
 	if _, isKnown := known.find(column); !isKnown {
 		bad.Reason += ": to store any JSON value, give " + schemaFlag(schema.QuoteName(column)+" variant")
 	}

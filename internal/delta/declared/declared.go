@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -32,7 +33,7 @@ func Parse(t *schema.Table) ([]*schema.Column, error) {
 		return nil, nil
 	}
 	var columns []*schema.Column
-	for _, path := range schema.SplitNames(list) {
+	for _, path := range sqltext.SplitNames(list) {
 		c, err := t.Lookup(path...)
 		switch {
 		case err != nil:

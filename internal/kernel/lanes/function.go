@@ -5,6 +5,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/javamath"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -185,8 +186,8 @@ func (r *register) blur(some uint64) {
 	r.separate()
 	lo, hi := r.lower.floats, r.upper.floats
 	for i := range bitset.EachBit(r.bounded(some)) {
-		lo[i] -= predicate.Slack(lo[i])
-		hi[i] += predicate.Slack(hi[i])
+		lo[i] -= javamath.Slack(lo[i])
+		hi[i] += javamath.Slack(hi[i])
 		r.doubt |= b2u(math.IsInf(lo[i], 0) || math.IsInf(hi[i], 0)) << i
 	}
 }

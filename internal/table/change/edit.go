@@ -182,7 +182,7 @@ func (x *execution) patchUpdated(
 		x.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
 		return false, nil
 	}
-	patch := datafile.Patch{Positions: e.newlyDeleted, Columns: marks.changed.names}
+	patch := datacolumn.Patch{Positions: e.newlyDeleted, Columns: marks.changed.names}
 	for _, rows := range replacements.rows {
 		patch.Rows = append(patch.Rows, rows.RecordBatch)
 	}

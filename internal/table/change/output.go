@@ -125,7 +125,7 @@ func (x *execution) writeVectors(ctx context.Context, files []File) error {
 			marked, vectors = append(marked, e), append(vectors, e.allDeleted)
 		}
 	}
-	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(x.view.Txn.Metadata)}
+	o := deletionvector.PackOptions{Prefix: filename.PrefixFor(x.view.Txn.Metadata)}
 	packed, descriptors, err := deletionvector.Pack(vectors, o)
 	if err != nil {
 		return err

@@ -170,7 +170,7 @@ func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f Fil
 		return err
 	}
 	defer batch.Release()
-	patch := datafile.Patch{Positions: e.newlyDeleted, Rows: []arrow.RecordBatch{batch}}
+	patch := datacolumn.Patch{Positions: e.newlyDeleted, Rows: []arrow.RecordBatch{batch}}
 	for _, field := range batch.Schema().Fields() {
 		if m.mayChange(field.Name) {
 			patch.Columns = append(patch.Columns, field.Name)

@@ -156,7 +156,7 @@ func unionOf(parts []*deletionvector.Vector) *deletionvector.Vector {
 
 // withVector writes a deletion vector, and returns the add of a new file with it. After an error, it returns add.
 func (c *compactor) withVector(ctx context.Context, add *action.Add, v *deletionvector.Vector) (*action.Add, error) {
-	o := deletionvector.PackOptions{Prefix: deletionvector.PrefixFor(c.txn.Metadata)}
+	o := deletionvector.PackOptions{Prefix: filename.PrefixFor(c.txn.Metadata)}
 	files, descriptors, err := deletionvector.Pack([]*deletionvector.Vector{v}, o)
 	if err != nil {
 		return add, err

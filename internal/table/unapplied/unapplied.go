@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -29,7 +30,7 @@ func Settings(head *deltalog.Head, d definition.Options) (lacking []string) {
 			features = append(features, feature)
 		case !isSet:
 			lacking = append(lacking, fmt.Sprintf("property %s=%s", name, want))
-		case name == declared.Property && sameColumns(schema.SplitNames(have), schema.SplitNames(want)):
+		case name == declared.Property && sameColumns(sqltext.SplitNames(have), sqltext.SplitNames(want)):
 		case !strings.EqualFold(have, want):
 			lacking = append(lacking, fmt.Sprintf("property %s=%s (the table has %s)", name, want, have))
 		}
@@ -40,7 +41,7 @@ func Settings(head *deltalog.Head, d definition.Options) (lacking []string) {
 		}
 	}
 	columns := strings.Join(d.ClusterBy, ",")
-	if columns != "" && !sameColumns(clusteringOf(head), schema.SplitNames(columns)) {
+	if columns != "" && !sameColumns(clusteringOf(head), sqltext.SplitNames(columns)) {
 		lacking = append(lacking, "clustering by "+columns)
 	}
 	return lacking

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
@@ -34,7 +35,7 @@ func TestWriterSearchAndReader(t *testing.T) {
 	check(w.Write(batch))
 	add := must(w.Close())[0]
 	_, copied := w.CopyRows(source, add, datafile.ReadOptions{})
-	_, patched := w.Patch(source, add, datafile.Patch{})
+	_, patched := w.Patch(source, add, datacolumn.Patch{})
 	_, closed := w.Close()
 	for i, err := range []error{w.Write(batch), copied, patched, closed} {
 		if err == nil {

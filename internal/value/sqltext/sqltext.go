@@ -1,5 +1,7 @@
 // Package sqltext has those of Spark's functions of strings that the scalar evaluator and the kernels share. Their
 // results are parts of their arguments, or are appended to a buffer, so they allocate nothing.
+//
+// [SplitNames] reads a list of columns.
 package sqltext
 
 import (

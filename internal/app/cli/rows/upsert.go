@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -178,7 +179,7 @@ func (f *upsertFlags) chooseKey(l *load) error {
 
 // keyColumns returns the names in a declared key.
 func keyColumns(key string) (names []string) {
-	for _, path := range schema.SplitNames(key) {
+	for _, path := range sqltext.SplitNames(key) {
 		names = append(names, strings.Join(path, "."))
 	}
 	return names
