@@ -9,8 +9,8 @@ import (
 	"iter"
 )
 
-// DefaultMaxBytes is the default limit for the length of one line: 64 MiB.
-const DefaultMaxBytes = 64 << 20
+// defaultMaxBytes is the default limit for the length of one line: 64 MiB.
+const defaultMaxBytes = 64 << 20
 
 // A Text is a line of a file of actions.
 type Text struct {
@@ -21,11 +21,11 @@ type Text struct {
 // Texts splits a commit file, or any other file of actions, into lines. It skips blank lines. The protocol requires one
 // action per line, so an action that spans several lines does not parse.
 //
-// maxBytes limits the length of a line; 0 means [DefaultMaxBytes]. A longer line is a [LimitError]. All other errors
+// maxBytes limits the length of a line; 0 means 64 MiB. A longer line is a [LimitError]. All other errors
 // come from r.
 func Texts(r io.Reader, maxBytes int) iter.Seq2[Text, error] {
 	if maxBytes <= 0 {
-		maxBytes = DefaultMaxBytes
+		maxBytes = defaultMaxBytes
 	}
 	return func(yield func(Text, error) bool) {
 		lines := bufio.NewReaderSize(r, 64<<10)
@@ -59,10 +59,10 @@ func Texts(r io.Reader, maxBytes int) iter.Seq2[Text, error] {
 	}
 }
 
-// CheckLength returns a [LimitError] if a line is longer than maxBytes; 0 means [DefaultMaxBytes].
+// CheckLength returns a [LimitError] if a line is longer than maxBytes; 0 means 64 MiB.
 func CheckLength(line []byte, maxBytes int) error {
 	if maxBytes <= 0 {
-		maxBytes = DefaultMaxBytes
+		maxBytes = defaultMaxBytes
 	}
 	if len(line) <= maxBytes {
 		return nil

@@ -7,7 +7,7 @@ import (
 )
 
 // Validate returns an error unless readers can parse the line that [Append] writes for an action. It finds members that
-// aren't JSON, incomplete deletion vectors, and lines over [DefaultMaxBytes]. It is cheap for usual actions.
+// aren't JSON, incomplete deletion vectors, and lines over 64 MiB. It is cheap for usual actions.
 func Validate(a Action) error {
 	r := a.rest()
 	lists := [3][]Field{r.Fields, r.Siblings}
@@ -51,7 +51,7 @@ func Validate(a Action) error {
 }
 
 // maxPlainBytes is a size of strings that fits a line, even if every byte needs an escape of six bytes.
-const maxPlainBytes = DefaultMaxBytes / 8
+const maxPlainBytes = defaultMaxBytes / 8
 
 func (d *DeletionVector) plain() bool {
 	return d.StorageType != "" && d.PathOrInlineDV != "" && (d.Offset == nil || *d.Offset >= 0) && len(d.Fields) == 0

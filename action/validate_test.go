@@ -32,7 +32,7 @@ func TestValidateFindsWhatReadersCannotParse(t *testing.T) {
 			t.Errorf("%s is valid", name)
 		}
 	}
-	long := &Add{Path: "f", Stats: strings.Repeat("\x00", DefaultMaxBytes/6)}
+	long := &Add{Path: "f", Stats: strings.Repeat("\x00", defaultMaxBytes/6)}
 	if err := Validate(long); !errors.Is(err, ErrLimit) {
 		t.Errorf("a line over the limit: %v", err)
 	}

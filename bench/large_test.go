@@ -160,7 +160,8 @@ func gigabit() func(bytes int) {
 // withDiskCache puts an empty cache in front of the store of the table in dir.
 func withDiskCache(b *testing.B, store logstore.Store, dir string) logstore.Store {
 	first := must(os.Stat(filepath.Join(dir, deltalog.Dir, checkpoint.Name{Version: checkpointVersion}.String())))
-	o := diskcache.Options{Table: dir, Bytes: max(diskcache.DefaultBytes, cachedCheckpoints*first.Size())}
+	const defaultCacheBytes = 2 << 30
+	o := diskcache.Options{Table: dir, Bytes: max(defaultCacheBytes, cachedCheckpoints*first.Size())}
 	cached := must(diskcache.New(store, filepath.Join(dir, "_cache"), o))
 	b.Cleanup(func() { cached.Close() })
 	return cached

@@ -52,7 +52,7 @@ type Checker struct {
 // NewChecker returns a checker of transactions on the table with the given log.
 func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 	if o.Mode > Exact {
-		return nil, fmt.Errorf("%w: %s", ErrUnsupportedMode, o.Mode)
+		return nil, fmt.Errorf("unknown mode: %s", o.Mode)
 	}
 	if o.RemovedRows && o.Mode != Exact {
 		return nil, fmt.Errorf("conflict: RemovedRows reads rows, which mode %s does not: use it with mode %s",

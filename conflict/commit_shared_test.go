@@ -477,9 +477,6 @@ func TestAStormIsReportedOnce(t *testing.T) {
 func TestOffersCoverTheirReads(t *testing.T) {
 	id, store := predicate.Col("id"), newTable(t)
 	c, txn := newCommitter(t, store, CommitOptions{}), readTxn(t, store)
-	keys := func(predicate.Expr) predicate.Expr {
-		return predicate.OneOf(id, predicate.Lit(int64(1)), predicate.Lit(int64(1)<<40))
-	}
 	batchOfKeys := func(n int) predicate.Expr {
 		mem := arrowtest.Allocator(t)
 		return mustReadKeys(t, batchOf(t, mem, numbersOf(mem, n, func(i int64) int64 { return 7 * i })), "id").Expr
@@ -489,8 +486,6 @@ func TestOffersCoverTheirReads(t *testing.T) {
 		want string // empty if it can't be offered
 	}{
 		{predicate.Ge(id, predicate.Lit(int64(5))), "id >= 5"},
-		{predicate.ByOperand(id, "id = 2", keys), "1099511627776"}, // its text says something else
-		{predicate.ByOperand(id, "id = 2", func(predicate.Expr) predicate.Expr { return nil }), ""},
 		{batchOfKeys(100), "0L, 7L, 14L"},
 		{batchOfKeys(5000), "0L, 7L, 14L"},
 		{batchOfKeys(100_001), "id <= 700000L"},

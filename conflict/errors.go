@@ -560,9 +560,6 @@ func unlessTriedBefore(refusal error, txn *Transaction) error {
 	return fmt.Errorf("%w (if transaction %s had been tried before, it may be in the table)", refusal, info.TxnID())
 }
 
-// ErrUnsupportedMode is returned for a mode that this version of the package does not support.
-var ErrUnsupportedMode = errors.New("mode is not supported yet")
-
 // conflict returns a conflict with the fields that every conflict has.
 func (t *candidate) conflict(w *winner, kind Kind, reason Reason) *Conflict {
 	return &Conflict{

@@ -65,11 +65,11 @@ func eachPair(b *testing.B, f func(b *testing.B, x, y *Vector)) {
 }
 
 // bitmapOf returns the only 32-bit bitmap in v's blob.
-func bitmapOf(v *Vector) []byte { return v.AppendBlob(nil)[16:] }
+func bitmapOf(v *Vector) []byte { return v.appendBlob(nil)[16:] }
 
 func BenchmarkDecode(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, _ *Vector) {
-		blob := x.AppendBlob(nil)
+		blob := x.appendBlob(nil)
 		b.SetBytes(int64(len(blob)))
 		for b.Loop() {
 			if _, err := Decode(blob); err != nil {
@@ -92,7 +92,7 @@ func BenchmarkOverlap(b *testing.B) {
 // BenchmarkClashFromBytes measures the first check against a winner: it decodes two blobs and compares them.
 func BenchmarkClashFromBytes(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, y *Vector) {
-		p, q := x.AppendBlob(nil), y.AppendBlob(nil)
+		p, q := x.appendBlob(nil), y.appendBlob(nil)
 		cputime.Report(b)
 		for b.Loop() {
 			v, err := Decode(p)
@@ -115,7 +115,7 @@ func BenchmarkClashFromBytes(b *testing.B) {
 func BenchmarkClashFromBytesFound(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, y *Vector) {
 		last, _ := x.Max()
-		p, q := x.AppendBlob(nil), y.Union(Of(last)).AppendBlob(nil)
+		p, q := x.appendBlob(nil), y.Union(Of(last)).appendBlob(nil)
 		for b.Loop() {
 			v, err := Decode(p)
 			if err != nil {
@@ -196,7 +196,7 @@ func BenchmarkAppendBlob(b *testing.B) {
 	eachPair(b, func(b *testing.B, x, _ *Vector) {
 		var blob []byte
 		for b.Loop() {
-			blob = x.AppendBlob(blob[:0])
+			blob = x.appendBlob(blob[:0])
 		}
 	})
 }

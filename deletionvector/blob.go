@@ -160,9 +160,9 @@ func (r *blobReader) appendBitmap(bitmaps []bitmap32, high uint32) ([]bitmap32, 
 	return append(bitmaps, bitmap32{high, r.blob[start:r.at]}), nil
 }
 
-// AppendBlob appends the vector to dst as a portable blob: run-optimized and without empty bitmaps. Equal vectors have
+// appendBlob appends the vector to dst as a portable blob: run-optimized and without empty bitmaps. Equal vectors have
 // equal blobs.
-func (v *Vector) AppendBlob(dst []byte) []byte {
+func (v *Vector) appendBlob(dst []byte) []byte {
 	set := v.set()
 	if v != nil && !v.compact {
 		set = set.Clone()

@@ -72,7 +72,7 @@ func TestDecodeGolden(t *testing.T) {
 	tests := []struct {
 		name, hex string
 		rows      []int64
-		own       bool // AppendBlob writes the same bytes
+		own       bool // appendBlob writes the same bytes
 	}{
 		{"array", goldenArray, []int64{1, 5, 9}, true},
 		{"runs and two high halves", goldenRuns, runs, true},
@@ -97,7 +97,7 @@ func TestDecodeGolden(t *testing.T) {
 			if d := cmp.Diff(tt.rows, rowsIn(v)); d != "" {
 				t.Errorf("rows (-want +got):\n%s", d)
 			}
-			if written := v.AppendBlob(nil); bytes.Equal(written, blob) != tt.own {
+			if written := v.appendBlob(nil); bytes.Equal(written, blob) != tt.own {
 				t.Errorf("written as %x", written)
 			}
 		})
@@ -219,7 +219,7 @@ func exercise(t *testing.T, blob []byte) {
 	if n < enough && n != v.Cardinality() {
 		t.Fatalf("%x: %d rows, cardinality %d", blob, n, v.Cardinality())
 	}
-	again, err := Decode(v.AppendBlob(nil))
+	again, err := Decode(v.appendBlob(nil))
 	if err != nil || !again.Equal(v) || !v.Union(again).Equal(v) || v.AndNot(again).Cardinality() != 0 {
 		t.Fatalf("%x: not the same after a trip through bytes: %v", blob, err)
 	}
@@ -233,7 +233,7 @@ func FuzzDecode(f *testing.F) {
 	for i := range dense {
 		dense[i] = int64(2 * i)
 	}
-	f.Add(Of(dense...).AppendBlob(nil))
+	f.Add(Of(dense...).appendBlob(nil))
 	f.Add(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, portableMagic), math.MaxUint64))
 	f.Fuzz(exercise)
 }

@@ -254,7 +254,7 @@ func TestSparkCorpora(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if own := v.AppendBlob(nil); !slices.Equal(blob, own) {
+				if own := v.appendBlob(nil); !slices.Equal(blob, own) {
 					t.Errorf("%s: %v is encoded as %x, by Spark as %x", log, v, own, blob)
 				}
 			}

@@ -221,12 +221,12 @@ func decodeFor(d *action.DeletionVector, blob []byte, numRecords int64) (*Vector
 	return v, nil
 }
 
-// DefaultTargetSize is the default of [PackOptions.TargetSize], in bytes. Spark uses the same value.
-const DefaultTargetSize = 2 << 20
+// defaultTargetSize is the default of [PackOptions.TargetSize], in bytes. Spark uses the same value.
+const defaultTargetSize = 2 << 20
 
 // PackOptions specify how vectors are stored. The zero value works.
 type PackOptions struct {
-	TargetSize int64  // maximum size in bytes of a file with several vectors; 0 means [DefaultTargetSize]
+	TargetSize int64  // maximum size in bytes of a file with several vectors; 0 means 2 MiB, as in Spark
 	Inline     int    // maximum size in bytes of a blob that is stored in the log itself; 0 means none is
 	Prefix     string // folder below the table's root; delta.randomizeFilePrefixes requires at least one character
 	// NewID returns the UUID that names a file. It must never return the same UUID twice for one table. Nil means
@@ -249,7 +249,7 @@ func Pack(vectors []*Vector, o PackOptions) ([]PackedFile, []action.DeletionVect
 			o.TargetSize, o.Inline)
 	}
 	if o.TargetSize == 0 {
-		o.TargetSize = DefaultTargetSize
+		o.TargetSize = defaultTargetSize
 	}
 	if o.NewID == nil {
 		o.NewID = uuid.NewRandom
@@ -258,7 +258,7 @@ func Pack(vectors []*Vector, o PackOptions) ([]PackedFile, []action.DeletionVect
 	var name string // pathOrInlineDv of the last file
 	descriptors := make([]action.DeletionVector, len(vectors))
 	for i, v := range vectors {
-		blob := v.AppendBlob(nil)
+		blob := v.appendBlob(nil)
 		if len(blob) > math.MaxInt32-frameOverhead-1 {
 			return nil, nil, fmt.Errorf("vector %d takes %d bytes, more than a descriptor can hold",
 				i, len(blob))

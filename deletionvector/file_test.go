@@ -245,7 +245,7 @@ func TestLoadErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	good, inlineGood := descriptors[1], action.DeletionVector{
-		StorageType: "i", PathOrInlineDV: encodeZ85(Of(1, 5, 9).AppendBlob(nil)), SizeInBytes: 38, Cardinality: 3,
+		StorageType: "i", PathOrInlineDV: encodeZ85(Of(1, 5, 9).appendBlob(nil)), SizeInBytes: 38, Cardinality: 3,
 	}
 	file := files[0].Data
 	at := func(n int32) *int32 { return &n }

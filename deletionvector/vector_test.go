@@ -50,7 +50,7 @@ func decoded(t interface {
 	Fatal(...any)
 }, v *Vector) *Vector {
 	t.Helper()
-	w, err := Decode(v.AppendBlob(nil))
+	w, err := Decode(v.appendBlob(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestVectorIsASet(t *testing.T) {
 		if rapid.Bool().Draw(t, "decoded") {
 			a, b, c = decoded(t, a), decoded(t, b), decoded(t, c)
 		}
-		blobA, blobB := a.AppendBlob(nil), b.AppendBlob(nil)
+		blobA, blobB := a.appendBlob(nil), b.appendBlob(nil)
 
 		same := func(what string, got *Vector, want []int64) {
 			t.Helper()
@@ -94,7 +94,7 @@ func TestVectorIsASet(t *testing.T) {
 			if got.Cardinality() != int64(len(want)) {
 				t.Fatalf("%s: cardinality %d, want %d", what, got.Cardinality(), len(want))
 			}
-			if !slices.Equal(got.AppendBlob(nil), Of(want...).AppendBlob(nil)) {
+			if !slices.Equal(got.appendBlob(nil), Of(want...).appendBlob(nil)) {
 				t.Fatalf("%s: bytes depend on how the set was made", what)
 			}
 			if !got.Equal(decoded(t, got)) {
@@ -159,7 +159,7 @@ func TestVectorIsASet(t *testing.T) {
 		if last, ok := a.Max(); ok != (len(x) > 0) || ok && last != x[len(x)-1] {
 			t.Fatalf("a.Max() = %d, %t", last, ok)
 		}
-		if !slices.Equal(blobA, a.AppendBlob(nil)) || !slices.Equal(blobB, b.AppendBlob(nil)) {
+		if !slices.Equal(blobA, a.appendBlob(nil)) || !slices.Equal(blobB, b.appendBlob(nil)) {
 			t.Fatal("an operation changed its operand")
 		}
 	})
@@ -178,7 +178,7 @@ func TestBytesAreRoaring(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		blob := Of(list...).AppendBlob(nil)
+		blob := Of(list...).appendBlob(nil)
 		if !bytes.Equal(want, blob[4:]) {
 			t.Fatalf("%v: %x, roaring writes %x", list, blob[4:], want)
 		}
@@ -191,7 +191,7 @@ func TestBytesAreRoaring(t *testing.T) {
 			t.Fatal(err)
 		}
 		v, err := Decode(append(blob[:4:4], want...))
-		if err != nil || !slices.Equal(rowsIn(v), rowsIn(Of(list...))) || !bytes.Equal(v.AppendBlob(nil), blob) {
+		if err != nil || !slices.Equal(rowsIn(v), rowsIn(Of(list...))) || !bytes.Equal(v.appendBlob(nil), blob) {
 			t.Fatalf("%v decoded from other forms: %v, %v", list, v, err)
 		}
 	})
@@ -215,7 +215,7 @@ func TestNilVectorIsEmpty(t *testing.T) {
 	if !new(Vector).Equal(none) {
 		t.Error("the zero vector is not the empty set")
 	}
-	if !slices.Equal(none.AppendBlob(nil), Of().AppendBlob(nil)) {
+	if !slices.Equal(none.appendBlob(nil), Of().appendBlob(nil)) {
 		t.Error("a nil vector is encoded as if it were not empty")
 	}
 }

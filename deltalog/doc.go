@@ -29,7 +29,7 @@ package deltalog
 //	            Log.Head ◄── N.crc or the checkpoint, and the commits after it ──► the state without files, for writers
 //	                 └─ After ◄── the next Commit ──► the next Head ──► Log.WriteChecksum
 //	            Log.Commit ◄── one commit, adds kept as text ──► Commit.Batches, Commit.Adds
-//	            Log.Walk, Log.History ◄── all commits with their times, forward or backward
+//	       Log.WalkTable, Log.History ◄── all commits with their times, forward or backward
 //
 // Sources: Delta protocol, "Delta Log Entries", "Checkpoints", "Action Reconciliation".
 //

@@ -70,7 +70,7 @@ func TestContextEndsWithTheCheckpoint(t *testing.T) {
 	}
 	s.Close()
 	check(next)
-	parts, err := log.Parts(t.Context())
+	parts, err := log.PartsAfterHead(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ type HistoryEntry struct {
 	Info         *action.CommitInfo // all that the writer recorded; never nil
 }
 
-// commitsAhead is how many commits History and Walk request at once.
+// commitsAhead is how many commits History and WalkTable request at once.
 const commitsAhead = 16
 
 // History yields the commits that the log still has, from the newest to the oldest. If another table takes the place of

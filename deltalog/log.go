@@ -21,7 +21,7 @@ func CommitName(version int64) string { return fmt.Sprintf("%s/%020d.json", Dir,
 // Options control how a log is read. The zero value works.
 type Options struct {
 	Workers        int // goroutines that read and decode in parallel; 0 means GOMAXPROCS, up to 8
-	MaxActionBytes int // bytes of one line of a commit; 0 means [action.DefaultMaxBytes]. A longer line is an error.
+	MaxActionBytes int // bytes of one line of a commit; 0 means 64 MiB. A longer line is an error.
 	// MaxCommitBytes limits a commit that is read as a whole (Log.Commit, not snapshots); 0 means 1 GiB. A larger
 	// one is an error. So committers and tables refuse to write a larger one, with an error that matches
 	// [action.ErrLimit]. Give all programs that use a table the same limit.

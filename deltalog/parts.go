@@ -36,9 +36,8 @@ func (p *Parts) Close() error {
 	return p.Checkpoint.Close()
 }
 
-// Parts opens the newest checkpoint, and lists the commits after it. Once it has returned, canceling ctx doesn't affect
-// the checkpoint. The caller closes the result, or its checkpoint.
-func (l *Log) Parts(ctx context.Context) (*Parts, error) {
+// newestParts lists the log, and returns the parts of its newest version.
+func (l *Log) newestParts(ctx context.Context) (*Parts, error) {
 	h := l.hint(ctx)
 	hinted := l.openCheckpointEarly(ctx, h)
 	defer hinted.discard()
@@ -50,15 +49,17 @@ func (l *Log) Parts(ctx context.Context) (*Parts, error) {
 // freshListing is for how long the listing behind a head replaces a new one.
 const freshListing = 2 * time.Second
 
-// PartsAfterHead is like [Log.Parts]. If h has just come from [Log.Head], it returns the parts of that version instead,
-// which saves the two round trips of a listing. h may be nil.
+// PartsAfterHead opens the newest checkpoint, and lists the commits after it. If h has just come from [Log.Head], it
+// returns the parts of that version instead, which saves the two round trips of a listing. h may be nil.
+//
+// Once it has returned, canceling ctx doesn't affect the checkpoint. The caller closes the result, or its checkpoint.
 func (l *Log) PartsAfterHead(ctx context.Context, h *Head) (*Parts, error) {
 	if h != nil && h.listed != nil && l.isFresh(h.listed) {
 		if p, err := l.parts(ctx, h.listed, nil); !isBadCheckpoint(err) {
 			return p, err
 		}
 	}
-	return l.Parts(ctx)
+	return l.newestParts(ctx)
 }
 
 // isFresh reports whether the listing behind a segment can replace a new one.

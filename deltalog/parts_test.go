@@ -34,7 +34,7 @@ func TestParts(t *testing.T) {
 	}
 	check := func(version int64, commits int, metadata bool) {
 		t.Helper()
-		p, err := log.Parts(t.Context())
+		p, err := log.PartsAfterHead(t.Context(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +106,7 @@ func TestAFailedReadOfActionsCancelsThePrefetch(t *testing.T) {
 	mem := largeTable(t)
 	for name, open := range map[string]func(context.Context, *deltalog.Log) error{
 		"Parts": func(ctx context.Context, l *deltalog.Log) error {
-			_, err := l.Parts(ctx)
+			_, err := l.PartsAfterHead(ctx, nil)
 			return err
 		},
 		"Snapshot": func(ctx context.Context, l *deltalog.Log) error {

@@ -22,24 +22,12 @@ type Step struct {
 // timesBefore is how many earlier files can increase the time of a commit. Spark's change data has the same limit.
 const timesBefore = 100
 
-// Walk yields the commits from version first to version last. At the end of the log it stops if wait is nil. Otherwise
-// it calls wait, with the number of calls since the last commit, and looks again unless wait fails.
+// WalkTable yields the commits from version first to version last. newest is the head that the caller has just read,
+// or nil if the table can't be opened. At the end of the log it stops if wait is nil. Otherwise it calls wait, with the
+// number of calls since the last commit, and looks again unless wait fails.
 //
 // If a commit is missing, the error is a [GapError]. If another table takes the place of this one, the error matches
 // [ErrReplaced]. Iteration stops at the first error.
-func (l *Log) Walk(ctx context.Context, first, last int64, wait func(waits int) error) iter.Seq2[Step, error] {
-	return func(yield func(Step, error) bool) {
-		newest, err := l.headIfReadable(ctx)
-		if err != nil {
-			yield(Step{}, err)
-			return
-		}
-		l.WalkTable(ctx, newest, first, last, wait)(yield)
-	}
-}
-
-// WalkTable is like [Log.Walk], for a caller that has just read the newest version. It yields only commits of that
-// table.
 func (l *Log) WalkTable(
 	ctx context.Context, newest *Head, first, last int64, wait func(waits int) error,
 ) iter.Seq2[Step, error] {

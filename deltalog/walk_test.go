@@ -1,8 +1,10 @@
 package deltalog
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"strings"
 	"testing"
@@ -46,5 +48,17 @@ func TestWalkFollowsTheLog(t *testing.T) {
 	}
 	if got := strings.Join(events, ", "); got != "1, wait 0, wait 1, 2, 3, wait 0, [4] true" {
 		t.Error(got)
+	}
+}
+
+// Walk is like WalkTable, but reads the head first.
+func (l *Log) Walk(ctx context.Context, first, last int64, wait func(waits int) error) iter.Seq2[Step, error] {
+	return func(yield func(Step, error) bool) {
+		newest, err := l.headIfReadable(ctx)
+		if err != nil {
+			yield(Step{}, err)
+			return
+		}
+		l.WalkTable(ctx, newest, first, last, wait)(yield)
 	}
 }

@@ -203,7 +203,7 @@ func TestMalformed(t *testing.T) {
 	deep := strings.Repeat(`{"type":"not","child":`, 1000) + "true" + strings.Repeat("}", 1000)
 	for _, text := range []string{
 		``, `{`, `7`, `"x"`, `[]`, `{}`, `{"type":"and","left":true}`, `{"type":"lt","term":"id"}`,
-		`{"type":"lt","value":1}`, `{"type":"in","term":"id"}`, `true true`, deep, strings.Repeat(" ", MaxBytes+1),
+		`{"type":"lt","value":1}`, `{"type":"in","term":"id"}`, `true true`, deep, strings.Repeat(" ", maxInputBytes+1),
 	} {
 		var malformed *MalformedError
 		if e, err := FromJSON([]byte(text), table); !errors.Is(err, ErrMalformed) || !errors.As(err, &malformed) {
@@ -216,7 +216,7 @@ func TestMalformed(t *testing.T) {
 	}
 	for _, data := range [][]byte{
 		nil, []byte("no protobuf"), whole[:len(whole)-9], append(whole[:len(whole):len(whole)], whole...),
-		make([]byte, MaxBytes+1),
+		make([]byte, maxInputBytes+1),
 	} {
 		if e, err := FromSubstrait(data, table); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%d bytes: %v, %v", len(data), e, err)

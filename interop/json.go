@@ -30,11 +30,11 @@ import (
 // not-in, starts-with and not-starts-with. A term is the name of a column, with dots before nested fields. Values have
 // Iceberg's format: numbers, strings, dates as "2026-01-31", timestamps as "2026-01-31T12:00:00.000000", followed by
 // "+00:00" if they have a zone, and decimals as "14.20". Transforms and other types become opaque. The error matches
-// [ErrMalformed] or is about a column.
+// [ErrMalformed] or is about a column. The input may have up to 1 MiB.
 func FromJSON(data []byte, t *schema.Table) (predicate.Expr, error) {
 	malformed := func(err error) error { return &MalformedError{Format: "Iceberg JSON", Err: err} }
-	if len(data) > MaxBytes {
-		return nil, malformed(fmt.Errorf("%d bytes, more than %d", len(data), MaxBytes))
+	if len(data) > maxInputBytes {
+		return nil, malformed(fmt.Errorf("%d bytes, more than %d", len(data), maxInputBytes))
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()

@@ -24,9 +24,9 @@ func (e *MalformedError) Error() string {
 func (e *MalformedError) Unwrap() []error { return []error{ErrMalformed, e.Err} }
 
 const (
-	// MaxBytes is the maximum size of the input in both formats.
-	MaxBytes = 1 << 20
-	maxDepth = 200
+	// maxInputBytes is the maximum size of the input in both formats.
+	maxInputBytes = 1 << 20
+	maxDepth      = 200
 )
 
 // A node is an expression of either format. kind determines which fields are used.

@@ -26,7 +26,8 @@ import (
 //
 // It supports comparisons of a column with a literal or another column, and, or, not, is_null, is_not_null, between,
 // starts_with, and lists of options. Types can be booleans, integers, floats, decimals, strings, dates and timestamps.
-// Everything else becomes opaque. The error matches [ErrMalformed] or is about a column.
+// Everything else becomes opaque. The error matches [ErrMalformed] or is about a column. The input may have up to
+// 1 MiB.
 func FromSubstrait(data []byte, t *schema.Table) (predicate.Expr, error) {
 	n, err := substraitNode(data, t)
 	var lookup *lookupError
@@ -40,8 +41,8 @@ func FromSubstrait(data []byte, t *schema.Table) (predicate.Expr, error) {
 }
 
 func substraitNode(data []byte, t *schema.Table) (*node, error) {
-	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("%d bytes, more than %d", len(data), MaxBytes)
+	if len(data) > maxInputBytes {
+		return nil, fmt.Errorf("%d bytes, more than %d", len(data), maxInputBytes)
 	}
 	var message substraitpb.ExtendedExpression
 	if err := (proto.UnmarshalOptions{RecursionLimit: 4 * maxDepth}).Unmarshal(data, &message); err != nil {

@@ -51,7 +51,6 @@ type binder struct {
 	parameter *schema.Column // of the lambda whose body is being bound, or nil
 	// parameterName is the name of parameter as it was written. Its path may differ: see [binder.lambda].
 	parameterName string
-	operands      []Expr // the bound operands of the enclosing [ByOperand] nodes
 	// conjuncts has the top-level conjuncts bound so far, before they are cast to boolean.
 	conjuncts []Expr
 	optimizer *optimizer // nil except within [binder.meanings]
@@ -79,9 +78,6 @@ func mapExprs(list []Expr, f func(Expr) (Expr, error)) ([]Expr, error) {
 }
 
 func (b *binder) bind(e Expr) (Expr, error) {
-	if slices.Contains(b.operands, e) { // binding twice can change an expression: a call loses its lambda
-		return e, b.repeat(e)
-	}
 	out, err := b.node(e)
 	if err != nil {
 		return nil, err

@@ -194,15 +194,8 @@ func (b *binder) opaque(e *Opaque) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.make != nil {
-		if made := e.make(args[0]); made != nil {
-			b.operands = append(b.operands, args[0])
-			defer func() { b.operands = b.operands[:len(b.operands)-1] }()
-			return b.bind(made)
-		}
-	}
 	out := *e
-	out.make, out.lambda = nil, nil
+	out.lambda = nil
 	out.Columns, out.args = append(slices.Clone(e.Columns), mentioned(args...)...), nil
 	return &out, nil
 }

@@ -29,7 +29,7 @@ func TestOperandsAreBoundOnce(t *testing.T) {
 		"if(c = 'ab', due, NULL)":              "readSidePadding(readSidePadding(c, 1), 2) = 'ab'",
 		"transform(array(due), v -> v + 2)[0]": "v -> date_add(v, 2)",
 	} {
-		places := []Expr{ByOperand(parseText(t, operand), operand, func(bound Expr) Expr { return bound })}
+		var places []Expr
 		for _, format := range []string{
 			"%s", "%s + 1", "1 + %s", "%s - 1", "%s + INTERVAL 1 DAY", "%s - INTERVAL 1 MONTH", "%s + INTERVAL 25 HOURS",
 		} {

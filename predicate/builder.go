@@ -91,13 +91,3 @@ func Null(x Expr) Expr { return &IsNull{X: x} }
 
 // OneOf is x IN (list).
 func OneOf(x Expr, list ...Expr) Expr { return &In{X: x, List: slices.Clone(list)} }
-
-// ByOperand returns an expression whose form depends on the type of x. During binding, make is called with the bound x,
-// and its result is bound. If make returns nil, nothing is known about the expression: it may be TRUE, FALSE or NULL
-// for any row. sql is the text of the expression for error messages and other output.
-func ByOperand(x Expr, sql string, make func(bound Expr) Expr) Expr {
-	return &Opaque{
-		SQL: sql, Reason: "its values have no known order beside this column", Typ: booleanType,
-		args: []Expr{x}, make: make,
-	}
-}

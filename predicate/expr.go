@@ -95,7 +95,6 @@ type (
 		args    []Expr           // parsed arguments; Bind adds their columns to Columns
 		present bool             // the expression is never NULL
 		lo, hi  *Value           // smallest and largest possible value, if known
-		make    func(Expr) Expr  // see ByOperand
 		around  *surroundings    // of the argument, a condition that binds to all its meanings: see BothOptimizations
 		lambda  *lambda          // of a parsed lambda, and of the call that takes it; the former has no function
 	}

@@ -60,8 +60,8 @@ type Function struct {
 	named  bool         // an argument is the name of a time zone
 	lambda string       // SQL of the lambda that follows the first argument; see binder.lambda
 	clock  bool         // depends on Env.Now if called without arguments
-	// Inexact means that the result is a double, and that Spark's result may differ from that of Eval by up to [javamath.Slack].
-	// Equality with such a result proves nothing, and calls are not folded to literals.
+	// Inexact means that the result is a double, and that Spark's result may differ from that of Eval by up to
+	// [javamath.Slack]. Equality with such a result proves nothing, and calls are not folded to literals.
 	Inexact bool
 
 	// reason is set for functions that Spark supports and this engine doesn't. It explains to users why a call becomes

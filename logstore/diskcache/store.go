@@ -14,14 +14,14 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// DefaultBytes is the default of Options.Bytes.
-const DefaultBytes = 2 << 30
+// defaultBytes is the default of Options.Bytes.
+const defaultBytes = 2 << 30
 
 // Options control a [Store].
 type Options struct {
 	// Table identifies the table, for instance by its URL. Stores with the same Table and folder share what is kept.
 	Table string
-	// Bytes is about how much the folder may hold, for all tables; 0 means DefaultBytes. A committer needs 2.5 times
+	// Bytes is about how much the folder may hold, for all tables; 0 means 2 GiB. A committer needs 2.5 times
 	// the size of its checkpoint. Each file in the folder counts as 128 KiB or more. What was not used for the longest
 	// time is deleted first. Small files count as an hour older.
 	Bytes int64
@@ -55,7 +55,7 @@ func New(s logstore.Store, dir string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("diskcache: a size of %d bytes: give a positive number, or 0 for the default", o.Bytes)
 	}
 	if o.Bytes == 0 {
-		o.Bytes = DefaultBytes
+		o.Bytes = defaultBytes
 	}
 	absolute, err := filepath.Abs(dir) // the program may change its directory before the folder is made again
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package feed reads the rows that the commits of a table inserted, deleted and updated, as Spark's table_changes does.
 // Programs use it by deltaskip.Table.Changes.
 //
-//	Query ── bounds.go ──► versions ── deltalog.Walk ──► commit ── commit.go ──► parts ── read.go ──► record batches
+//	Query ── bounds.go ──► versions ── Log.WalkTable ──► commit ── commit.go ──► parts ── read.go ──► record batches
 //	                                                       │
 //	                                schema.go: is the schema still compatible?
 //

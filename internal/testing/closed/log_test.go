@@ -83,7 +83,7 @@ func TestPartsAndCheckpoint(t *testing.T) {
 				}
 			},
 		}
-		open := func() *deltalog.Parts { return must(logOf(store).Parts(ctx)) }
+		open := func() *deltalog.Parts { return must(logOf(store).PartsAfterHead(ctx, nil)) }
 		all.compare(t, open, func(p *deltalog.Parts) { check(p.Close()) })
 		all.compare(t, open, func(p *deltalog.Parts) { check(p.Checkpoint.Close()) })
 	})

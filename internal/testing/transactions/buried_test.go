@@ -394,7 +394,7 @@ func TestNoAnswerRestsOnAWriteBehindACheckpoint(t *testing.T) {
 		"resolving the late write": func(b *burial) func() { return func() { b.wantVersionGone(lateID) } },
 		"resolving another write":  func(b *burial) func() { return func() { b.wantVersionGone("other") } },
 		"walk that follows the log": func(b *burial) func() {
-			next, stop := iter.Pull2(b.log().Walk(b.Context(), 1, 3, func(int) error { return nil }))
+			next, stop := iter.Pull2(b.walk(1, 3, func(int) error { return nil }))
 			b.Cleanup(stop)
 			_, err, _ := next()
 			b.must(err)
@@ -486,4 +486,12 @@ func TestLateFilesOfAWholeLogAreWinners(t *testing.T) {
 			})
 		})
 	}
+}
+
+// walk reads the head with a new log, and yields the commits of some versions.
+func (b *burial) walk(first, last int64, wait func(waits int) error) iter.Seq2[deltalog.Step, error] {
+	log := b.log()
+	newest, err := log.Head(b.Context())
+	b.must(err)
+	return log.WalkTable(b.Context(), newest, first, last, wait)
 }

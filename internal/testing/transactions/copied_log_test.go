@@ -75,7 +75,7 @@ func TestTheHistoryOfACopiedLogIsReadable(t *testing.T) {
 			if _, err := b.log().Since(b.Context(), first-1); err != nil {
 				b.Errorf("listing from version %d: %v", first, err)
 			}
-			for _, err := range b.log().Walk(b.Context(), first, copiedNewest, nil) {
+			for _, err := range b.walk(first, copiedNewest, nil) {
 				if err != nil {
 					b.Errorf("walking from version %d: %v", first, err)
 				}
