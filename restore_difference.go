@@ -38,7 +38,7 @@ type fileHash [2]uint64
 var fileSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 func countKey(a *Add) fileHash {
-	key := action.Key{Path: action.CanonicalPath(a.Path), DV: a.Key().DV}
+	key := action.Key{Path: logpath.Canonical(a.Path), DV: a.Key().DV}
 	return fileHash{maphash.Comparable(fileSeeds[0], key), maphash.Comparable(fileSeeds[1], key)}
 }
 
@@ -63,13 +63,13 @@ func (r *restoration) differenceTo(ctx context.Context, now *deltalog.Snapshot, 
 	d := &difference{size: r.t.live.NewCommitSize(), removers: map[string]int64{}, respelled: fileCounts{}}
 	noteRemover := func(path, vector []byte) {
 		if version, found := now.Remover(path, vector); found {
-			d.removers[action.CanonicalPath(string(path))] = version
+			d.removers[logpath.Canonical(string(path))] = version
 		}
 	}
 	keptThen := maps.Clone(kept)
 	restored := fileCounts{}
 	restore := func(a *Add) {
-		delete(d.removers, action.CanonicalPath(a.Path))
+		delete(d.removers, logpath.Canonical(a.Path))
 		if !keptThen.take(a) {
 			restored[countKey(a)]++
 			d.restore(a, table)

@@ -11,16 +11,8 @@ var ErrOutside = logpath.ErrOutside
 // returns an error that matches [ErrOutside] if the path is absolute, is a URI with a scheme, or leaves the table root.
 func FileName(uri string) (string, error) { return logpath.FileName(uri) }
 
-// CanonicalPath returns a canonical spelling of a path. Two paths may name the same data file if their canonical
-// spellings are equal. Percent escapes are resolved. "file:/x", "file:///x" and "/x" are the same, and so are "a//b",
-// "./a/b" and "a/b". A percent sign that does not begin an escape is kept.
-//
-// Log replay distinguishes more paths. Use [ReplayPath] to find out whether an action replaces another.
-func CanonicalPath(path string) string { return logpath.Canonical(path) }
-
 // ReplayPath returns the spelling by which log replay distinguishes files, as in Delta on Spark. An add or remove
 // replaces an earlier action only if both have the same replay path and the same deletion vector. Percent escapes are
-// not resolved, but redundant path elements are dropped.
-//
-// Use [CanonicalPath] to find out whether two paths may name the same data file.
+// not resolved, but redundant path elements are dropped. So two paths with different results may still name the same
+// data file.
 func ReplayPath(path string) string { return logpath.Replay(path) }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/parquet/ahead"
@@ -204,7 +205,7 @@ func parseSidecar(line []byte) (*action.Sidecar, string, error) {
 	if !ok {
 		return nil, "", corrupt("a %s where a sidecar should be", a.Name())
 	}
-	base := path.Base(action.CanonicalPath(s.Path))
+	base := path.Base(logpath.Canonical(s.Path))
 	if name := sidecarDir + "/" + base; s.Path != "" && logstore.CheckName(name) == nil {
 		return s, name, nil
 	}

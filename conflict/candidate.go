@@ -8,6 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 )
 
@@ -325,7 +326,7 @@ func (t *candidate) checkInvariants() error {
 		default:
 			continue
 		}
-		canonical := action.CanonicalPath(path)
+		canonical := logpath.Canonical(path)
 		f := files[canonical]
 		switch a := a.(type) {
 		case *action.Add:

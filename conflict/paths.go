@@ -30,7 +30,7 @@ type (
 )
 
 func dataFileOf(path string) dataFile {
-	path = action.CanonicalPath(action.ReplayPath(path)) // so that one logFile never becomes two dataFiles
+	path = logpath.Canonical(action.ReplayPath(path)) // so that one logFile never becomes two dataFiles
 	if scheme, rest, ok := strings.Cut(path, "://"); ok {
 		host, name, _ := strings.Cut(rest, "/")
 		if scheme = strings.ToLower(scheme); scheme == "s3a" || scheme == "s3n" {

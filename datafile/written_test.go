@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
@@ -136,7 +137,7 @@ func TestStatisticsAreThoseOfSpark(t *testing.T) {
 					t.Errorf("%s: Spark's statistics are not ours:\n%s", want.Path, diff)
 				}
 				if got.Size != want.Size || !cmp.Equal(got.PartitionValues, want.PartitionValues) ||
-					action.CanonicalPath(got.Path) != action.CanonicalPath(want.Path) {
+					logpath.Canonical(got.Path) != logpath.Canonical(want.Path) {
 					t.Errorf("got %+v, want %+v", got, want)
 				}
 				footer, err := f.table.AddFile(t.Context(), f.store, name,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 )
@@ -85,7 +86,7 @@ func (l *Log) checkRemoves(ctx context.Context, before *segment, commits []Commi
 	}
 	defer s.Close() // only read: nothing is lost when closing fails
 	key := func(k action.Key) filehash.Key { return filehash.KeyOf([]byte(k.Path), []byte(k.DV)) }
-	file := func(path string) filehash.Key { return key(action.Key{Path: action.CanonicalPath(path)}) }
+	file := func(path string) filehash.Key { return key(action.Key{Path: logpath.Canonical(path)}) }
 	var removed filehash.Key
 	keys := map[filehash.Key]filehash.Key{} // for each known file: the key of its live add, or removed
 	for r, err := range s.BriefRemoves(ctx) {

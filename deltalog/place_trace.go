@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
@@ -38,7 +39,7 @@ const (
 )
 
 func fileSubject(path string) string {
-	return filePrefix + action.CanonicalPath(action.ReplayPath(path))
+	return filePrefix + logpath.Canonical(action.ReplayPath(path))
 }
 
 func liveFact(file action.Key) fact { return fact{fileSubject(file.Path), "live " + file.DV} }

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 )
 
 // A fallback holds a second snapshot of a version, from another checkpoint or from the commits alone. It is opened when
@@ -174,7 +175,7 @@ func (l *Log) hasSidecar(ctx context.Context, set checkpointSet, name string) bo
 			return false
 		}
 		sidecar, err := parse[*action.Sidecar](text)
-		if err == nil && path.Base(action.CanonicalPath(sidecar.Path)) == path.Base(name) {
+		if err == nil && path.Base(logpath.Canonical(sidecar.Path)) == path.Base(name) {
 			return true
 		}
 	}

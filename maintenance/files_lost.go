@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -35,7 +36,7 @@ func (u *unremoved) follow(c *deltalog.Commit) error {
 	}
 	u.next = c.Version + 1
 	for _, r := range c.Removes {
-		delete(u.files, action.CanonicalPath(r.Path))
+		delete(u.files, logpath.Canonical(r.Path))
 	}
 	for a, err := range c.Adds() {
 		if err != nil {
@@ -63,7 +64,7 @@ func (u *unremoved) followCheckpoint(ctx context.Context, store logstore.Store, 
 }
 
 func (u *unremoved) add(version int64, path string, vector *action.DeletionVector) {
-	key := action.CanonicalPath(path)
+	key := logpath.Canonical(path)
 	delete(u.files, key)
 	for _, name := range namedBy(path, vector) {
 		if u.matters(name) {

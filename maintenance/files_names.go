@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -141,7 +142,7 @@ func (n *fileNames) see(name string) {
 // escape. A path with a scheme may lead into the table's folder, whose own address is unknown here. So it counts with
 // everything that it ends in.
 func (n *fileNames) addPath(path string) {
-	canonical := action.CanonicalPath(path)
+	canonical := logpath.Canonical(path)
 	n.put(path)
 	n.put(canonical)
 	if name, err := action.FileName(path); err == nil {
@@ -157,7 +158,7 @@ func (n *fileNames) addPath(path string) {
 
 // has reports whether a file may be in the set. The name is that in the store.
 func (n *fileNames) has(name string) bool {
-	for _, spelling := range []string{name, action.CanonicalPath(name)} {
+	for _, spelling := range []string{name, logpath.Canonical(name)} {
 		if _, ok := n.hashes[n.hash(spelling)]; ok {
 			return true
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -192,7 +193,7 @@ func (x *comparison) idOf(r record) fileID {
 // withoutEscapes decodes a path until nothing changes. Each checkpoint of an old delta-rs may decode it once more.
 func withoutEscapes(path string) string {
 	for {
-		decoded := action.CanonicalPath(path)
+		decoded := logpath.Canonical(path)
 		if len(decoded) >= len(path) {
 			return decoded
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -121,7 +122,7 @@ func sidecarsOf(ctx context.Context, store logstore.Store, names []string) (side
 			return nil, err
 		}
 		if s, ok := a.(*action.Sidecar); ok {
-			sidecars = append(sidecars, path.Base(action.CanonicalPath(s.Path)))
+			sidecars = append(sidecars, path.Base(logpath.Canonical(s.Path)))
 		}
 	}
 	return sidecars, nil

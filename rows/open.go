@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/internal/store/smallfile"
@@ -134,7 +135,7 @@ var drive = regexp.MustCompile(`^/{0,2}[A-Za-z]:(/|$)`)
 
 // oneSpelling returns the canonical path of a URI, with a single spelling for equivalent schemes and drives.
 func oneSpelling(uri string) string {
-	uri = action.CanonicalPath(uri)
+	uri = logpath.Canonical(uri)
 	if drive.MatchString(uri) {
 		return "/" + strings.TrimLeft(uri, "/")
 	}

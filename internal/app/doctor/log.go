@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 )
 
 // ExamineLog yields what is wrong with the log of a table. It yields nothing for a healthy table, or if there is none.
@@ -64,7 +65,7 @@ func convertedFiles(ctx context.Context, log *deltalog.Log) map[string]bool {
 	paths := map[string]bool{}
 	for a, err := range c.Adds() {
 		if err == nil && strings.Contains(a.Stats, `"minValues"`) && !writtenWithPyArrow.MatchString(a.Path) {
-			paths[action.CanonicalPath(a.Path)] = true
+			paths[logpath.Canonical(a.Path)] = true
 		}
 	}
 	return paths
@@ -92,7 +93,7 @@ func countLive(ctx context.Context, s *deltalog.Snapshot, paths map[string]bool)
 		if err != nil {
 			return len(paths)
 		}
-		if paths[action.CanonicalPath(a.Path)] {
+		if paths[logpath.Canonical(a.Path)] {
 			n++
 		}
 	}

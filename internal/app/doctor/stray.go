@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 )
 
 const strayWarning = "a remove%s names %s, but the table has that file as %s, so it stayed (%d in all). delta-rs " +
@@ -42,7 +42,7 @@ func strayRemoves(ctx context.Context, s *deltalog.Snapshot) (Finding, bool) {
 			withSpace = "" // it may have missed a file that the search didn't reach
 			break
 		}
-		ofFile := suspects[action.CanonicalPath(a.Path)]
+		ofFile := suspects[logpath.Canonical(a.Path)]
 		i := slices.IndexFunc(ofFile, func(t tombstone) bool { return t.misses(a.Path) })
 		if i < 0 {
 			continue
@@ -96,7 +96,7 @@ func suspectTombstones(ctx context.Context, s *deltalog.Snapshot) (found map[str
 		if strings.Contains(r.Path, " ") {
 			withSpace = r.Path
 		}
-		file := action.CanonicalPath(r.Path)
+		file := logpath.Canonical(r.Path)
 		if slices.ContainsFunc(found[file], func(t tombstone) bool { return t.path == r.Path }) {
 			continue
 		}

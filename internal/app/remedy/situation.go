@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -235,7 +235,7 @@ func (s *situation) findPartitions(ctx context.Context, table *schema.Table) {
 
 // folderValue returns the value of a partition column from the folders of a file, such as site=berlin/part-0.parquet.
 func folderValue(file, column string) (string, bool) {
-	for folder := range strings.SplitSeq(action.CanonicalPath(file), "/") {
+	for folder := range strings.SplitSeq(logpath.Canonical(file), "/") {
 		name, value, ok := strings.Cut(folder, "=")
 		if unescaped, err := url.PathUnescape(name); err == nil {
 			name = unescaped

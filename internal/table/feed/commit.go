@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 )
@@ -127,7 +128,7 @@ func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 	removed := map[string]*action.Remove{}
 	for _, r := range c.Removes {
 		if r.DataChange {
-			removed[action.CanonicalPath(r.Path)] = r
+			removed[logpath.Canonical(r.Path)] = r
 			files.removes = true
 		} else {
 			files.quietRemoves = true
@@ -142,7 +143,7 @@ func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 			files.quietAdds = true
 			continue
 		}
-		path := action.CanonicalPath(a.Path)
+		path := logpath.Canonical(a.Path)
 		r := removed[path]
 		if r == nil {
 			inserts = append(inserts, part{file: a, changeType: Insert})
@@ -163,7 +164,7 @@ func (p *planner) partsOf(c *deltalog.Commit) (parts []part, err error) {
 		return nil, err
 	}
 	for _, r := range c.Removes {
-		if removed[action.CanonicalPath(r.Path)] != r {
+		if removed[logpath.Canonical(r.Path)] != r {
 			continue
 		}
 		file, err := removedFile(r, p.shape.partitions)

@@ -10,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -182,7 +183,7 @@ func TestPlainRemoveOfAnEscapedFileInACheckpoint(t *testing.T) {
 	file := tb.newFile("p%3D1/")
 	tb.write(unknownEngine, "WRITE", file)
 	tb.checkpoint(1, nil)
-	tb.write(unknownEngine, "OPTIMIZE", &action.Remove{Path: action.CanonicalPath(file.Path)}, tb.newFile(""))
+	tb.write(unknownEngine, "OPTIMIZE", &action.Remove{Path: logpath.Canonical(file.Path)}, tb.newFile(""))
 	for i, begin := range newRoutes(tb, tb.store, deltaskip.Options{}) {
 		err := begin(idOf(file)).commit([]action.Action{removal(file), tb.newFile("")})
 		if !errors.Is(err, strays.ErrDoubted) {

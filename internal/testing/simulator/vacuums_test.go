@@ -18,10 +18,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/notice"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -313,10 +313,10 @@ func withFilesOf(c *deltalog.Commit, before map[string]bool) map[string]bool {
 	named := map[string]bool{}
 	maps.Copy(named, before)
 	for _, changes := range c.CDC {
-		named[action.CanonicalPath(changes.Path)] = true
+		named[logpath.Canonical(changes.Path)] = true
 	}
 	for add := range c.Adds() {
-		named[action.CanonicalPath(add.Path)] = true
+		named[logpath.Canonical(add.Path)] = true
 		if add.DeletionVector != nil {
 			name, _, _ := deletionvector.Path(add.DeletionVector)
 			named[name] = true

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -99,7 +100,7 @@ func writeCommit(t *testing.T, store logstore.Store, version int64, info, folder
 		data, _, err := scratch.Get(ctx, add.Path, add.Size)
 		check(err)
 		add.Path = folder + "/" + add.Path
-		check(store.Put(ctx, action.CanonicalPath(add.Path), data))
+		check(store.Put(ctx, logpath.Canonical(add.Path), data))
 		text = append(action.Append(text, add), '\n')
 	}
 	check(store.Put(ctx, deltalog.CommitName(version), text))

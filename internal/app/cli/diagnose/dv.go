@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 )
 
@@ -60,12 +61,12 @@ file as written in the log; deltaskip files and deltaskip snapshot list the path
 
 // findAdd finds a file of the table by its path.
 func (a *app) findAdd(ctx context.Context, t *table, path string) (*action.Add, error) {
-	wanted := action.CanonicalPath(path)
+	wanted := logpath.Canonical(path)
 	bar := a.Progress(-1, "files")
 	defer func() { _ = bar.Finish() }()
 	adds, err := fileindex.ScanNamed(ctx, t.snapshot, colstats.Options{}, func(other string) bool {
 		_ = bar.Add(1)
-		return other == path || action.CanonicalPath(other) == wanted
+		return other == path || logpath.Canonical(other) == wanted
 	})
 	if err != nil {
 		return nil, err

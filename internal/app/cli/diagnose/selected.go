@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -125,7 +126,7 @@ func comparesConstants(e predicate.Expr) bool {
 }
 
 // fileName returns the last part of a path, which is the same however a writer spells the path.
-func fileName(file string) string { return path.Base(action.CanonicalPath(action.ReplayPath(file))) }
+func fileName(file string) string { return path.Base(logpath.Canonical(action.ReplayPath(file))) }
 
 // maxCommitsAtOnce is how many commits are read in parallel.
 const maxCommitsAtOnce = 16
