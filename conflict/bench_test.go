@@ -50,7 +50,7 @@ func BenchmarkCheckMany(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				for _, r := range c.CheckMany(context.Background(), txns, Newest) {
+				for _, r := range c.checkMany(context.Background(), txns, Newest) {
 					if r.Outcome != Clear {
 						b.Fatal(r.Outcome, r.Err)
 					}

@@ -97,13 +97,13 @@ func NewChecker(log *deltalog.Log, o Options) (*Checker, error) {
 // and the transaction must not be committed. If a winner has the transaction's txnId, the error matches
 // [ErrAlreadyCommitted].
 func (c *Checker) Check(ctx context.Context, txn *Transaction, last int64) (Result, error) {
-	r := c.CheckMany(ctx, []*Transaction{txn}, last)[0]
+	r := c.checkMany(ctx, []*Transaction{txn}, last)[0]
 	return r, r.Err
 }
 
-// CheckMany is like [Checker.Check] for several transactions, in one pass over the winners. Each transaction is checked
+// checkMany is like [Checker.Check] for several transactions, in one pass over the winners. Each transaction is checked
 // against the winners only, not against the other transactions. The results are in the order of txns.
-func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64) []Result {
+func (c *Checker) checkMany(ctx context.Context, txns []*Transaction, last int64) []Result {
 	start := time.Now()
 	results := make([]Result, len(txns))
 	checks := make([]*checkState, 0, len(txns))
@@ -161,7 +161,7 @@ func (c *Checker) CheckMany(ctx context.Context, txns []*Transaction, last int64
 		}
 		if r.err != nil && !errors.Is(r.err, ErrConflict) && r.candidate.txn.ReadVersion >= from && ctx.Err() == nil {
 			// The error may concern a commit that only transactions with an earlier read version need.
-			*r.result = c.CheckMany(ctx, []*Transaction{r.candidate.txn}, last)[0]
+			*r.result = c.checkMany(ctx, []*Transaction{r.candidate.txn}, last)[0]
 			continue
 		}
 		*r.result = r.candidate.result(r.err)

@@ -201,7 +201,7 @@ func TestRandomTransactions(t *testing.T) {
 		}
 		defer c.o.Cache.Close()
 		blind := race{table: m, loser: []string{add("blind")}}.transaction(t)
-		many := c.CheckMany(context.Background(), []*Transaction{txn, blind, txn}, Newest)
+		many := c.checkMany(context.Background(), []*Transaction{txn, blind, txn}, Newest)
 		same(rt, "in company", stats, many[0])
 		same(rt, "in company", stats, many[2])
 		if many[1].Outcome != Clear {

@@ -141,7 +141,7 @@ func TestEachTransactionNeedsItsOwnWinnersAlone(t *testing.T) {
 		}
 		early, late := r.txn("WRITE", nil, newFile("a")), r.txn("WRITE", nil, newFile("b"))
 		late.ReadVersion = 3
-		got := checker(t, deltalog.Open(r.store, deltalog.Options{}), Options{}).CheckMany(t.Context(),
+		got := checker(t, deltalog.Open(r.store, deltalog.Options{}), Options{}).checkMany(t.Context(),
 			[]*Transaction{late, early, late}, Newest)
 		if got[1].Outcome != Undetermined || got[1].Err == nil {
 			t.Errorf("%s: who needs it: %s, %v", name, got[1].Outcome, got[1].Err)

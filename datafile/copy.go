@@ -15,7 +15,7 @@ import (
 
 // A row group stays one of its own if it has one of these sizes. Smaller ones are merged, which suits readers better.
 const (
-	largeGroupBytes = 2 << 20
+	largeGroupBytes = datacolumn.LargeGroupBytes
 	largeGroupRows  = 1 << 19
 )
 

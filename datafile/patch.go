@@ -17,9 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/rows"
 )
 
-// MayPatch reports whether [Writer.Patch] may accept a file, as far as its add action tells.
-func MayPatch(add *action.Add) bool { return add.DeletionVector == nil && add.Size >= largeGroupBytes }
-
 // Patch writes all rows of a data file, with the new values of a patch. In each row group, it encodes the columns in
 // which a value changes, and copies the others as bytes. The writer must come from [Table.NewMover].
 //
@@ -33,7 +30,7 @@ func (w *Writer) Patch(source rows.Source, add *action.Add, patch datacolumn.Pat
 		return false, w.fail(errors.New("Patch needs a writer from NewMover"))
 	}
 	partitions := func(name string) bool { c, err := w.t.schema.Lookup(name); return err == nil && c.Partition }
-	if !MayPatch(add) || slices.ContainsFunc(patch.Columns, partitions) {
+	if !datacolumn.MayPatch(add) || slices.ContainsFunc(patch.Columns, partitions) {
 		return false, nil
 	}
 	p := &patcher{w: w, positions: make([]int64, 0, patch.Positions.Cardinality())}

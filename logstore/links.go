@@ -20,14 +20,6 @@ type Linker interface {
 	Resolver() func(name string) (string, error)
 }
 
-// ResolverOf returns the resolver of the first [Linker] among s and the stores that it wraps, or nil if there is none.
-func ResolverOf(s Store) func(name string) (string, error) {
-	if l, ok := find[Linker](s); ok {
-		return l.Resolver()
-	}
-	return nil
-}
-
 // Resolver implements [Linker]. It also follows links that leave the table, because they may lead back, and other
 // engines follow them. It opens only folders.
 func (l *Local) Resolver() func(name string) (string, error) {

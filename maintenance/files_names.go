@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/logpath"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -47,7 +48,7 @@ func newExactNames() *fileNames {
 // newFilesInUse returns a set that also gets the targets of symbolic links. A walk finds only these targets.
 func newFilesInUse(store logstore.Store) *fileNames {
 	n := newFileNames()
-	n.resolve = logstore.ResolverOf(store)
+	n.resolve = storekind.ResolverOf(store)
 	return n
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/store/caching"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
+	"github.com/deltaskip/deltaskip/internal/store/storekind"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -83,7 +84,7 @@ func (s *Store) Close() error { return s.folder.close() }
 func (s *Store) Unwrap() logstore.Store { return s.Store }
 
 // Resolver implements [logstore.Linker].
-func (s *Store) Resolver() func(name string) (string, error) { return logstore.ResolverOf(s.Store) }
+func (s *Store) Resolver() func(name string) (string, error) { return storekind.ResolverOf(s.Store) }
 
 // List implements [logstore.Store].
 func (s *Store) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {

@@ -85,7 +85,7 @@ func useAll(ctx context.Context, s logstore.Store) error {
 	for e, err := range s.List(ctx, "", "") {
 		note(e, err)
 	}
-	note(logstore.ResolverOf(s)("f"))
+	note(storekind.ResolverOf(s)("f"))
 
 	f, err := s.Open(ctx, "f")
 	if err != nil {

@@ -214,7 +214,7 @@ func (g *guard) Close() (err error) {
 // Resolver implements [logstore.Linker].
 func (g *guard) Resolver() func(name string) (string, error) {
 	var resolve func(string) (string, error)
-	if panicked := host.Try(func() { resolve = logstore.ResolverOf(g.inner) }); panicked != nil {
+	if panicked := host.Try(func() { resolve = storekind.ResolverOf(g.inner) }); panicked != nil {
 		return func(string) (string, error) { return "", panicked }
 	}
 	if resolve == nil {

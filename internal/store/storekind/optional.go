@@ -69,3 +69,12 @@ type PartUpload interface {
 	// Abort is like Discard, but returns an error if parts of the file may remain in the store.
 	Abort() error
 }
+
+// ResolverOf returns the resolver of the first [logstore.Linker] among s and the stores that it wraps, or nil if there
+// is none.
+func ResolverOf(s logstore.Store) func(name string) (string, error) {
+	if l, ok := find[logstore.Linker](s); ok {
+		return l.Resolver()
+	}
+	return nil
+}

@@ -32,7 +32,7 @@ func (m *merge) mayPlace() bool {
 
 // choosePlacing lets the new rows wait for the search if a file is large enough to gain by it.
 func (x *execution) choosePlacing(files []File) {
-	large := func(f File) bool { return datafile.MayPatch(f.Add) }
+	large := func(f File) bool { return datacolumn.MayPatch(f.Add) }
 	if x.work.placer != nil && !x.inserted.written && slices.ContainsFunc(files, large) {
 		x.placing = true
 	}
@@ -42,7 +42,7 @@ func (x *execution) choosePlacing(files []File) {
 func (x *execution) places() bool { return x.placing || x.work.placer != nil && x.work.Insert == nil }
 
 // postpones reports whether a file is rewritten only after the search.
-func (x *execution) postpones(f File) bool { return x.places() && datafile.MayPatch(f.Add) }
+func (x *execution) postpones(f File) bool { return x.places() && datacolumn.MayPatch(f.Add) }
 
 // A postponedFile has yet to be rewritten.
 type postponedFile struct {
