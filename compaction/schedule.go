@@ -92,7 +92,6 @@ func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict
 	return e.committer.Commit(ctx, txn)
 }
 
-// Log lets compactions find the committer's SharedLimit.
 func (e engine) Log() *deltalog.Log { return e.committer.Log() }
 
 func (e engine) Domains() map[string]*action.DomainMetadata { return e.index.Head().Domains }

@@ -3,7 +3,6 @@ package live
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -24,12 +23,9 @@ type CommitSize struct {
 	line  []byte // scratch
 }
 
-// MaxCommitBytes returns the limit of the table's log. A table without a [State] leaves it to its committer.
+// MaxCommitBytes returns the limit of the table's log.
 func (t *Table) MaxCommitBytes() int64 {
-	if t.state != nil {
-		return t.state.log.Options().MaxCommitBytes
-	}
-	return math.MaxInt64
+	return t.versions.Log().Options().MaxCommitBytes
 }
 
 // NewCommitSize returns the size of an empty commit.
