@@ -39,6 +39,7 @@ type Loader struct {
 	listed       map[string]*Package
 	declarations map[string]*ast.File // files without the bodies of their functions, by name
 	checked      map[string]*types.Package
+	failed       map[string]bool
 }
 
 // NewLoader returns a Loader for a platform.
@@ -50,6 +51,7 @@ func NewLoader(goos, goarch string) *Loader {
 		listed:       map[string]*Package{},
 		declarations: map[string]*ast.File{},
 		checked:      map[string]*types.Package{"unsafe": types.Unsafe},
+		failed:       map[string]bool{},
 	}
 }
 
@@ -86,6 +88,9 @@ func (l *Loader) Declarations(importPath string) (*types.Package, error) {
 	if checked := l.checked[importPath]; checked != nil {
 		return checked, nil
 	}
+	if l.failed[importPath] { // checking it again for each path of imports would take exponential time
+		return nil, fmt.Errorf("%s has errors", importPath)
+	}
 	p := l.listed[importPath]
 	if p == nil {
 		return nil, fmt.Errorf("go list didn't name %s", importPath)
@@ -100,6 +105,7 @@ func (l *Loader) Declarations(importPath string) (*types.Package, error) {
 	}
 	checked, err := l.check(p, files, false)
 	if err != nil {
+		l.failed[importPath] = true
 		return nil, err
 	}
 	l.checked[importPath] = checked
