@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/compaction"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
@@ -51,6 +52,23 @@ func scheduleCheckpoint(ctx context.Context, g *conflict.GroupCommitter) error {
 func scheduleCompaction(ctx context.Context, g *conflict.GroupCommitter) error {
 	s := compaction.Schedule{Index: g.Index(), Committer: g}
 	return s.After(ctx, neglectedVersion)
+}
+
+func TestScheduleKeepsItsCommitsWithinTheLimit(t *testing.T) {
+	ctx := t.Context()
+	log := deltalog.Open(neglected(t), deltalog.Options{MaxCommitBytes: 5 << 10}) // too few for all files at once
+	g := must(conflict.NewGroupCommitter(ctx, log, conflict.GroupOptions{}))
+	defer g.Close()
+	index := must(conflict.OpenIndex(ctx, log, conflict.IndexOptions{}))
+	defer index.Close()
+
+	s := compaction.Schedule{Index: index, Committer: g}
+	must(0, s.After(ctx, neglectedVersion))
+	snapshot := must(log.Snapshot(ctx, deltalog.SnapshotOptions{}))
+	defer snapshot.Close()
+	if size := must(snapshot.Size(ctx)); size.Files >= neglectedVersion {
+		t.Errorf("%d files are left of %d", size.Files, neglectedVersion)
+	}
 }
 
 func TestStalledJobLendsItsPlace(t *testing.T) {
