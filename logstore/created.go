@@ -26,3 +26,10 @@ func CreateEntry(ctx context.Context, s Store, name string, data []byte) (Entry,
 // SparkOverwrites reports that Delta on Spark may replace a commit that another writer has just created: Hadoop's local
 // file system renames over existing files.
 func (l *Local) SparkOverwrites() bool { return true }
+
+// An Overwritable is a Store that knows whether Delta on Spark may replace commits in it.
+type Overwritable interface {
+	// SparkOverwrites reports whether Delta on Spark, with its default log store, may replace a commit that another
+	// writer has just created.
+	SparkOverwrites() bool
+}

@@ -34,7 +34,7 @@ type Traits struct {
 	Unordered bool // listings are not in the order of the keys' bytes
 	// ReadsEarly means that unread responses wait in their connections. With HTTP/2 they are put on the heap instead.
 	ReadsEarly      bool
-	SparkOverwrites bool // see [storekind.Overwritable]
+	SparkOverwrites bool // see [logstore.Overwritable]
 	// Streams means that an upload takes one part after the other, and repeats its own requests.
 	Streams bool
 	// Chunks means that the vendor's library copies the parts to a buffer of its own, and sends that as a whole.

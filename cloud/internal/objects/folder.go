@@ -127,7 +127,7 @@ func (f *Folder) Delete(ctx context.Context, name string) error {
 	return fmt.Errorf("cloud: deleting %s: %w", name, err)
 }
 
-// SparkOverwrites implements [storekind.Overwritable].
+// SparkOverwrites implements [logstore.Overwritable].
 func (f *Folder) SparkOverwrites() bool { return f.backend.Traits().SparkOverwrites }
 
 // Encryption implements [storekind.Encrypter].

@@ -7,20 +7,13 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// An Overwritable is a Store that knows whether Delta on Spark may replace commits in it.
-type Overwritable interface {
-	// SparkOverwrites reports whether Delta on Spark, with its default log store, may replace a commit that another
-	// writer has just created.
-	SparkOverwrites() bool
-}
-
 // SparkOverwrites asks s, or the store that it wraps, whether Delta on Spark may replace commits. Stores that don't
 // know are safe, and so are those of catalogs.
 func SparkOverwrites(s logstore.Store) bool {
 	if ArbiterOf(s) != nil {
 		return false
 	}
-	o, ok := find[Overwritable](s)
+	o, ok := find[logstore.Overwritable](s)
 	return ok && o.SparkOverwrites()
 }
 
