@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
@@ -83,7 +84,7 @@ func (t *Table) checkConstraint(ctx context.Context, txn *Transaction, name, sql
 		g.Go(func() error {
 			defer leave()
 			if err := t.checkRows(ctx, f.Add, matcher); err != nil {
-				return fmt.Errorf("constraint %s, which is %s: file %s: %w", name, sql, f.Add.Path, err)
+				return fmt.Errorf("constraint %s, which is %s: %w", name, sql, filename.Wrap("file", f.Add.Path, err))
 			}
 			return nil
 		})
