@@ -110,7 +110,7 @@ func (g *generation) catchUp(ctx context.Context, version, gaps int64) error {
 	if g.stale {
 		return errStale
 	}
-	if err := g.bridge(ctx, version); err != nil {
+	if err := g.leap(ctx, version); err != nil {
 		g.stale = errors.Is(err, errStale)
 		return err
 	}
@@ -127,9 +127,9 @@ func (g *generation) mayReadByName(version int64) bool {
 	return behind <= 0 || behind <= maxBehind && logtail.Recent(g.movedAt, time.Now())
 }
 
-// bridge moves the generation over many commits, or over a time in which the log may have been replaced. It returns
+// leap moves the generation over many commits, or over a time in which the log may have been replaced. It returns
 // errStale if the log doesn't provably continue the generation, or if a new generation costs less.
-func (g *generation) bridge(ctx context.Context, version int64) error {
+func (g *generation) leap(ctx context.Context, version int64) error {
 	head := &g.recent.view.Load().head
 	if head.Entry.Name == "" || PrefersCheckpoint(ctx, g.log, g.storedFiles(), head.Version, version-head.Version) {
 		return errStale

@@ -47,7 +47,7 @@ type generation struct {
 	refs   atomic.Int64 // the last one closes the checkpoint
 
 	catchingUp gather.Relay // held while commits are read
-	stale      bool         // a bridge has failed, so later callers need not try; protected by catchingUp
+	stale      bool         // a leap has failed, so later callers need not try; protected by catchingUp
 	gaps       atomic.Int64 // Index.gaps when the generation was last known to agree with the log
 
 	applying   sync.Mutex                   // protects movedAt, and the two maps, which are by version

@@ -118,7 +118,8 @@ func TestAutomaticSortTakesUnsortedFilesInSteps(t *testing.T) {
 			}
 			most := m.settle(t)
 			if m.findings.needsCompact != c.needsCompact || most > autoDiskBytes || (m.written == 0) != c.needsCompact {
-				t.Fatalf("%d bytes on the disk, %d written; needs Compact: %t", most, m.written, m.findings.needsCompact)
+				t.Fatalf("%d bytes on the disk, %d written; needs Compact: %t",
+					most, m.written, m.findings.needsCompact)
 			}
 			if c.needsCompact {
 				return

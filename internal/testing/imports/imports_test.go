@@ -23,7 +23,10 @@ var folders = []string{
 // below, also by way of internal. An entry covers its subfolders.
 var layers = [][]string{
 	{"action", "schema", "predicate", "logstore", "internal/testing/bucket"}, // the last for logstore/storetest
-	{"colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict", "interop", "maintenance"},
+	{
+		"colstats", "vectorized", "checkpoint", "deletionvector", "deltalog", "rows", "conflict", "interop",
+		"maintenance",
+	},
 	{"internal/table", ".", "records", "datafile", "definition", "catalog", "params", "compaction"},
 	{"internal/app", "cmd", "bench", "examples"},
 	{"internal/testing"},
