@@ -175,9 +175,9 @@ func TestCheckSeesAllWinners(t *testing.T) {
 		// A transaction with an earlier read version doesn't vouch for another.
 		earlier, later := fullDelete(t), fullDelete(t)
 		earlier.ReadVersion, later.ReadVersion = 0, 7
-		r := c.checkMany(t.Context(), []*Transaction{earlier, later, nil}, Newest)
-		if r[1].Err == nil || r[2].Err == nil {
-			t.Errorf("%s: %+v", tt.name, r[1:])
+		many := c.checkMany(t.Context(), []*Transaction{earlier, later, nil}, Newest)
+		if many[1].Err == nil || many[2].Err == nil {
+			t.Errorf("%s: %+v", tt.name, many[1:])
 		}
 	}
 }
