@@ -75,7 +75,7 @@ func (l loggedBatches) batchAt(ctx context.Context, txn *Transaction, app string
 	}
 	s, err := l.snapshotAt(ctx, txn.ReadVersion)
 	if err != nil {
-		return nil, fmt.Errorf("Txns isn't set, so the batches of version %d must come from the log: %w",
+		return nil, fmt.Errorf("the field Txns isn't set, so the batches of version %d must come from the log: %w",
 			txn.ReadVersion, err)
 	}
 	defer s.Close() // only read: nothing is lost when closing fails

@@ -146,9 +146,7 @@ func (p *probe) usable(read int) (usable []*predicate.Predicate) {
 // those that cannot be bound.
 func (p *probe) unusable() (list []vectorized.Unusable) {
 	if p.stats != nil {
-		for _, u := range p.stats.Unusable() {
-			list = append(list, u)
-		}
+		list = append(list, p.stats.Unusable()...)
 		return list
 	}
 	filters, _ := p.filters() // none after a panic

@@ -109,7 +109,6 @@ var comparisons = map[string]func(*world, *deltalog.Snapshot) error{
 		return err
 	},
 	"Verified": func(w *world, s *deltalog.Snapshot) error {
-		//lint:ignore SA1019 a table counts its files in the same way
 		return s.Verified(w.ctx, func(_ *deltalog.Snapshot, m *deltalog.Mismatch) error {
 			if m != nil {
 				return fmt.Errorf("%v", m)
