@@ -41,6 +41,19 @@ func (s *Snapshot) newestAt() time.Time {
 	return s.segment.newestAt
 }
 
+// A Place says whether a commit is part of the table. A clean-up frees the names of old commits. A commit that is then
+// written under such a name isn't part of the table.
+type Place uint8
+
+// These are the possible places.
+const (
+	Unclear Place = iota // the log no longer shows which
+	InForce              // the commit is part of the table
+	Buried               // the commit came too late: newer versions were built without it
+)
+
+func (p Place) String() string { return [...]string{"unclear", "in force", "buried"}[p] }
+
 // Locate finds the place of a commit that was written under the name of a version. It lists the log, starting one
 // version before. If the commit is missing and nothing follows it, the error matches [logstore.ErrNotFound].
 //
@@ -49,47 +62,47 @@ func (s *Snapshot) newestAt() time.Time {
 //
 // Buried also requires that the commit's file is newer than that checkpoint. So it is reliable only for a commit that
 // was written just now: copying a table gives its files new times, in any order.
-func (l *Log) Locate(ctx context.Context, version int64) (logtail.Place, error) {
+func (l *Log) Locate(ctx context.Context, version int64) (Place, error) {
 	ls, err := l.list(ctx, max(version-1, 0))
 	if err != nil {
-		return logtail.Unclear, err
+		return Unclear, err
 	}
 	newest, _ := ls.newest()
 	switch {
 	case newest < version:
-		return logtail.Unclear, fmt.Errorf("%s is not in the listing: %w", CommitName(version), logstore.ErrNotFound)
+		return Unclear, fmt.Errorf("%s is not in the listing: %w", CommitName(version), logstore.ErrNotFound)
 	case !ls.hasCommit(version):
-		return logtail.Unclear, nil
+		return Unclear, nil
 	case l.arbitrated || !ls.covers(version): // a catalog accepts no commit twice, and lists no other
-		return logtail.InForce, nil
+		return InForce, nil
 	}
 	if ls, err = l.listToBase(ctx, ls, version, version); err != nil {
-		return logtail.Unclear, err
+		return Unclear, err
 	}
 	looksLate := ls.late(version)[version]
 	found, err := l.trace(ctx, ls, version, looksLate)
 	if err != nil {
-		return logtail.Unclear, err
+		return Unclear, err
 	}
 	return ls.place(version, found, looksLate), nil
 }
 
 // place returns the place of a covered commit, given its trace in the next checkpoint, and whether its file looks late.
-func (ls *listing) place(version int64, found trace, looksLate bool) logtail.Place {
+func (ls *listing) place(version int64, found trace, looksLate bool) Place {
 	chained := ls.isChained(version)
 	switch {
 	case chained && !found.lacking && found.shown:
-		return logtail.InForce
+		return InForce
 	case chained && !found.lacking && !found.gap && !looksLate: // the checkpoint has no sign of it, either way
-		return logtail.InForce
+		return InForce
 	case found.shown || found.hidden:
-		return logtail.Unclear
+		return Unclear
 	case (found.lacking || !chained) && ls.isNewerThanCheckpoint(version):
 		// The time is needed too. The commit that removed the files may be gone or replaced, and their tombstones may
 		// have expired.
-		return logtail.Buried
+		return Buried
 	}
-	return logtail.Unclear
+	return Unclear
 }
 
 func (ls *listing) hasCommit(version int64) bool {

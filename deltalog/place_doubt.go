@@ -75,7 +75,7 @@ func (l *Log) inDoubt(ctx context.Context, ls *listing, version int64) (map[int6
 			switch {
 			case err != nil:
 				return nil, err
-			case ls.place(c.Version, found, false) != logtail.InForce:
+			case ls.place(c.Version, found, false) != InForce:
 				doubted[c.Version] = true
 			case !found.shown:
 				unproven = append(unproven, c.Version)
@@ -111,7 +111,7 @@ func (l *Log) checkStillListed(ctx context.Context, version int64, listed, read 
 		return nil
 	}
 	place, err := l.Locate(ctx, version)
-	if err == nil && place != logtail.InForce {
+	if err == nil && place != InForce {
 		return fmt.Errorf("%s was cleaned up and written again: %w", listed.Name, logstore.ErrNotFound)
 	}
 	return err

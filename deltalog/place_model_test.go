@@ -16,7 +16,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -309,20 +308,20 @@ func (f *fable) String() (text string) {
 	return fmt.Sprint(text, "\nlate: ", f.late, "\nadds: ", f.adds)
 }
 
-func (f *fable) checkPlace(version int64) logtail.Place {
+func (f *fable) checkPlace(version int64) Place {
 	place, err := f.log().Locate(f.Context(), version)
 	f.must(err)
 	covered, gap := f.ahead(version)
 	shows := f.adds[version] || version == 0 // the checkpoint shows whether the table has the commit
 	var wrong bool
 	switch {
-	case f.late[version] && place == inForce:
+	case f.late[version] && place == InForce:
 		wrong = shows || !f.misleads || f.honestTimes
 	case f.late[version]:
-		wrong = place != buried && shows && f.honestTimes
-	case place == buried: // only after a wrong clock, and if the log has no sign of the commit or no change to lose
+		wrong = place != Buried && shows && f.honestTimes
+	case place == Buried: // only after a wrong clock, and if the log has no sign of the commit or no change to lose
 		wrong = !f.mayLookLate(version) || !gap && len(f.late) == 0 && string(f.texts[CommitName(version)]) != emptyLine
-	case place == inForce:
+	case place == InForce:
 		wrong = covered && !f.isChained(version)
 	default:
 		mayBeHidden := gap || !shows && f.mayLookLate(version) || len(f.late) > 0 && f.misleads
@@ -381,37 +380,37 @@ func TestWhatTheNextCheckpointShows(t *testing.T) {
 		name             string
 		real, next, late string // of versions 2 and 3, and what has replaced the first; empty if nothing has
 		// The places if its time is innocent, if it looks late, and if it also is cut off.
-		innocent, looksLate, cutOff logtail.Place
+		innocent, looksLate, cutOff Place
 	}{
-		{"an add", addingLine("a"), emptyLine, "", inForce, inForce, unclear},
-		{"an add that was removed", addingLine("a"), removingLine("a", 1), "", inForce, inForce, unclear},
-		{"a remove", removingLine("one", unexpired), emptyLine, "", inForce, inForce, unclear},
-		{"a remove that has expired", removingLine("one", 1), emptyLine, "", inForce, unclear, unclear},
-		{"a remove that was undone", removingLine("one", 1), addingLine("one"), "", inForce, unclear, unclear},
+		{"an add", addingLine("a"), emptyLine, "", InForce, InForce, Unclear},
+		{"an add that was removed", addingLine("a"), removingLine("a", 1), "", InForce, InForce, Unclear},
+		{"a remove", removingLine("one", unexpired), emptyLine, "", InForce, InForce, Unclear},
+		{"a remove that has expired", removingLine("one", 1), emptyLine, "", InForce, Unclear, Unclear},
+		{"a remove that was undone", removingLine("one", 1), addingLine("one"), "", InForce, Unclear, Unclear},
 		{"a remove without a time", `{"remove":{"path":"one","dataChange":true}}`, emptyLine, "",
-			inForce, inForce, unclear},
-		{"a batch", batchLine("app", 1), emptyLine, "", inForce, inForce, unclear},
-		{"a batch before another", batchLine("app", 1), batchLine("app", 2), "", inForce, unclear, unclear},
-		{"a property", metadataLine("table", property), emptyLine, "", inForce, inForce, unclear},
-		{"a late add", emptyLine, emptyLine, addingLine("a"), unclear, buried, buried},
-		{"another spelling", addingLine("a b"), emptyLine, addingLine("a%20b"), inForce, inForce, unclear},
-		{"a late add that was retried", emptyLine, addingLine("a"), addingLine("a"), inForce, unclear, unclear},
+			InForce, InForce, Unclear},
+		{"a batch", batchLine("app", 1), emptyLine, "", InForce, InForce, Unclear},
+		{"a batch before another", batchLine("app", 1), batchLine("app", 2), "", InForce, Unclear, Unclear},
+		{"a property", metadataLine("table", property), emptyLine, "", InForce, InForce, Unclear},
+		{"a late add", emptyLine, emptyLine, addingLine("a"), Unclear, Buried, Buried},
+		{"another spelling", addingLine("a b"), emptyLine, addingLine("a%20b"), InForce, InForce, Unclear},
+		{"a late add that was retried", emptyLine, addingLine("a"), addingLine("a"), InForce, Unclear, Unclear},
 		{"a late add of a removed file", removingLine("one", unexpired), emptyLine, addingLine("one"),
-			unclear, unclear, unclear},
+			Unclear, Unclear, Unclear},
 		{"the same with a new file", removingLine("one", unexpired), emptyLine, addingLine("one") + addingLine("a"),
-			unclear, unclear, unclear},
+			Unclear, Unclear, Unclear},
 		{"late adds, of which the table has one", addingLine("a"), emptyLine, addingLine("a") + addingLine("b"),
-			unclear, unclear, unclear},
+			Unclear, Unclear, Unclear},
 		{"a late add with the table's batch", batchLine("app", 1), emptyLine, batchLine("app", 1) + addingLine("a"),
-			unclear, buried, buried},
+			Unclear, Buried, Buried},
 		{"a late add before another remove", emptyLine, removingLine("one", 1), addingLine("a"),
-			unclear, buried, buried},
-		{"a late remove", emptyLine, emptyLine, removingLine("one", unexpired), unclear, buried, buried},
+			Unclear, Buried, Buried},
+		{"a late remove", emptyLine, emptyLine, removingLine("one", unexpired), Unclear, Buried, Buried},
 		{"a late remove beside another", removingLine("one", unexpired), emptyLine, removingLine("one", unexpired+1),
-			inForce, unclear, unclear},
-		{"a late batch", batchLine("app", 1), emptyLine, batchLine("app", 2), unclear, buried, buried},
-		{"a late property", emptyLine, emptyLine, metadataLine("table", property), unclear, buried, buried},
-		{"a damaged commit", emptyLine, emptyLine, "{", inForce, unclear, unclear},
+			InForce, Unclear, Unclear},
+		{"a late batch", batchLine("app", 1), emptyLine, batchLine("app", 2), Unclear, Buried, Buried},
+		{"a late property", emptyLine, emptyLine, metadataLine("table", property), Unclear, Buried, Buried},
+		{"a damaged commit", emptyLine, emptyLine, "{", InForce, Unclear, Unclear},
 	} {
 		p := newPastLog(t)
 		p.commit(1, addingLine("one"))
@@ -421,7 +420,7 @@ func TestWhatTheNextCheckpointShows(t *testing.T) {
 		if tt.late != "" {
 			p.commit(2, tt.late)
 		}
-		check := func(state string, want logtail.Place) {
+		check := func(state string, want Place) {
 			if got, err := p.log().Locate(t.Context(), 2); got != want || err != nil {
 				t.Errorf("%s, %s: %s, %v, want %s", tt.name, state, got, err, want)
 			}
@@ -443,7 +442,7 @@ func TestATombstoneKeepsACommitFromBeingBuried(t *testing.T) {
 	p.checkpoint()
 	p.delete(CommitName(0), CommitName(2))
 	p.mem.SetModTime(CommitName(1), turn(9))
-	if got, err := p.log().Locate(t.Context(), 1); got != unclear || err != nil {
+	if got, err := p.log().Locate(t.Context(), 1); got != Unclear || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 }
@@ -469,7 +468,7 @@ func TestNoLateCommitIsInForceAfterAFailedRequest(t *testing.T) {
 				t.Errorf("followed after request %d has failed with %v", failing, failure)
 			}
 			store := faulty()
-			if place, _ := Open(store, Options{}).Locate(t.Context(), 2); place == inForce {
+			if place, _ := Open(store, Options{}).Locate(t.Context(), 2); place == InForce {
 				t.Errorf("in force after request %d has failed with %v", failing, failure)
 			}
 			if store.Calls() < failing {
@@ -568,7 +567,7 @@ func TestALateCommitBesideItsOwnCheckpoint(t *testing.T) {
 	if got, err := log.After(t.Context(), 0); err == nil {
 		t.Errorf("the winners are %v", got)
 	}
-	if got, err := log.Locate(t.Context(), 1); got != buried || err != nil {
+	if got, err := log.Locate(t.Context(), 1); got != Buried || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 }
@@ -581,7 +580,7 @@ func TestTheRemovalOfARetrysFileDoesNotVouchForALateCommit(t *testing.T) {
 	p.commit(3, removingLine("a", unexpired))
 	p.checkpoint()
 	p.put(CommitName(1), []byte(addingLine("a")), turn(9))
-	if got, err := p.log().Locate(t.Context(), 1); got != unclear || err != nil {
+	if got, err := p.log().Locate(t.Context(), 1); got != Unclear || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 }

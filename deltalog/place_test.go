@@ -6,16 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
-)
-
-// Short names for the tables of cases.
-const (
-	unclear = logtail.Unclear
-	inForce = logtail.InForce
-	buried  = logtail.Buried
 )
 
 // noTime stands for a file whose time the store doesn't report.
@@ -49,32 +41,32 @@ func TestLocate(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		files map[string]int
-		want  logtail.Place
+		want  Place
 	}{
-		{"the newest commit", map[string]int{"3": 3, "4": 4}, inForce},
-		{"the newest one, after a checkpoint without its commit", map[string]int{"3c": 3, "4": 4}, inForce},
-		{"others went on", map[string]int{"3": 3, "4": 4, "5": 5, "6": 6}, inForce},
-		{"others went on, while the clock was set back", map[string]int{"3": 3, "4": 4, "5": 1}, inForce},
-		{"others went on, and a commit is missing", map[string]int{"3": 3, "4": 4, "6": 6}, inForce},
-		{"others went on and wrote a checkpoint", map[string]int{"3c": 3, "3": 3, "4": 4, "5": 5, "5c": 5}, inForce},
-		{"the same with equal times", map[string]int{"2c": 5, "3": 5, "4": 5, "5": 5, "5c": 5}, inForce},
-		{"the same from version 0", map[string]int{"0": 0, "1": 1, "2": 2, "3": 3, "4": 4, "5": 5, "5c": 5}, inForce},
-		{"the same with a file that looks late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 5}, unclear},
-		{"the same before a gap", map[string]int{"3c": 3, "3": 3, "4": 4, "6": 6, "6c": 6}, unclear},
-		{"cut off", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, unclear},
-		{"cut off further back", map[string]int{"0": 0, "1c": 1, "3": 3, "4": 4, "5": 5, "5c": 5}, unclear},
-		{"a checkpoint of itself", map[string]int{"3": 3, "4": 4, "4c": 5}, inForce},
-		{"in the middle of a gap", map[string]int{"4": 9, "7": 7, "7c": 7}, buried},
-		{"at the end of a gap", map[string]int{"4": 9, "5": 5, "5c": 5, "6": 10}, buried},
-		{"only a checkpoint of its version was left", map[string]int{"4": 9, "4c": 5}, unclear},
-		{"a clean-up under way", map[string]int{"4": 4, "7": 7, "7c": 7}, unclear},
-		{"a clean-up that left the version before it", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, buried},
-		{"a later commit that was prepared before, and a clean-up", map[string]int{"4": 4, "5": 3, "5c": 5}, unclear},
-		{"a checkpoint of unknown time, and a clean-up", map[string]int{"4": 4, "5": 5, "5c": noTime}, unclear},
-		{"missing after all checkpoints", map[string]int{"3c": 3, "5": 5}, unclear},
-		{"only a later commit shows it to be late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 10}, unclear},
-		{"only the oldest of them does", map[string]int{"3c": 3, "4": 7, "5": 9, "6": 5, "7": 9, "7c": 9}, unclear},
-		{"gone", map[string]int{"7": 7, "7c": 7}, unclear},
+		{"the newest commit", map[string]int{"3": 3, "4": 4}, InForce},
+		{"the newest one, after a checkpoint without its commit", map[string]int{"3c": 3, "4": 4}, InForce},
+		{"others went on", map[string]int{"3": 3, "4": 4, "5": 5, "6": 6}, InForce},
+		{"others went on, while the clock was set back", map[string]int{"3": 3, "4": 4, "5": 1}, InForce},
+		{"others went on, and a commit is missing", map[string]int{"3": 3, "4": 4, "6": 6}, InForce},
+		{"others went on and wrote a checkpoint", map[string]int{"3c": 3, "3": 3, "4": 4, "5": 5, "5c": 5}, InForce},
+		{"the same with equal times", map[string]int{"2c": 5, "3": 5, "4": 5, "5": 5, "5c": 5}, InForce},
+		{"the same from version 0", map[string]int{"0": 0, "1": 1, "2": 2, "3": 3, "4": 4, "5": 5, "5c": 5}, InForce},
+		{"the same with a file that looks late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 5}, Unclear},
+		{"the same before a gap", map[string]int{"3c": 3, "3": 3, "4": 4, "6": 6, "6c": 6}, Unclear},
+		{"cut off", map[string]int{"3": 3, "4": 4, "5": 5, "5c": 5}, Unclear},
+		{"cut off further back", map[string]int{"0": 0, "1c": 1, "3": 3, "4": 4, "5": 5, "5c": 5}, Unclear},
+		{"a checkpoint of itself", map[string]int{"3": 3, "4": 4, "4c": 5}, InForce},
+		{"in the middle of a gap", map[string]int{"4": 9, "7": 7, "7c": 7}, Buried},
+		{"at the end of a gap", map[string]int{"4": 9, "5": 5, "5c": 5, "6": 10}, Buried},
+		{"only a checkpoint of its version was left", map[string]int{"4": 9, "4c": 5}, Unclear},
+		{"a clean-up under way", map[string]int{"4": 4, "7": 7, "7c": 7}, Unclear},
+		{"a clean-up that left the version before it", map[string]int{"3": 3, "4": 9, "5": 5, "5c": 5}, Buried},
+		{"a later commit that was prepared before, and a clean-up", map[string]int{"4": 4, "5": 3, "5c": 5}, Unclear},
+		{"a checkpoint of unknown time, and a clean-up", map[string]int{"4": 4, "5": 5, "5c": noTime}, Unclear},
+		{"missing after all checkpoints", map[string]int{"3c": 3, "5": 5}, Unclear},
+		{"only a later commit shows it to be late", map[string]int{"2c": 2, "3": 3, "4": 9, "5": 5, "5c": 10}, Unclear},
+		{"only the oldest of them does", map[string]int{"3c": 3, "4": 7, "5": 9, "6": 5, "7": 9, "7c": 9}, Unclear},
+		{"gone", map[string]int{"7": 7, "7c": 7}, Unclear},
 	} {
 		if got, err := logOf(t, tt.files).Locate(t.Context(), 4); got != tt.want || err != nil {
 			t.Errorf("%s: %s, %v, want %s", tt.name, got, err, tt.want)

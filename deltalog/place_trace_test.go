@@ -10,7 +10,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
-	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -23,7 +22,7 @@ func (p *pastLog) appends(first, last int64) {
 	p.checkpoint()
 }
 
-func (p *pastLog) checkPlace(state string, version int64, want logtail.Place) {
+func (p *pastLog) checkPlace(state string, version int64, want Place) {
 	p.Helper()
 	if got, err := p.log().Locate(p.Context(), version); got != want || err != nil {
 		p.Errorf("%s: %s, %v, want %s", state, got, err, want)
@@ -43,7 +42,7 @@ func TestALateCheckpointDoesNotVouchForItsOwnCommit(t *testing.T) {
 	for _, name := range []string{CommitName(2), classicName(2)} {
 		p.put(name, frozen.texts[name], turn(9))
 	}
-	p.checkPlace("late", 2, buried)
+	p.checkPlace("late", 2, Buried)
 	if got, err := p.log().After(t.Context(), 1); err == nil {
 		t.Errorf("the winners are %v", got)
 	}
@@ -54,7 +53,7 @@ func TestALaterCheckpointStandsInForAnUnusableOne(t *testing.T) {
 		"damaged": storetest.Fail(checkpoint.ErrCorrupt),
 		"gone":    storetest.Fail(logstore.ErrNotFound),
 	} {
-		for text, want := range map[string]logtail.Place{addingLine("1"): inForce, addingLine("late"): buried} {
+		for text, want := range map[string]Place{addingLine("1"): InForce, addingLine("late"): Buried} {
 			p := newPastLog(t)
 			p.appends(1, 2)
 			p.appends(3, 4)
@@ -85,7 +84,7 @@ func TestTheChainDecidesIfACheckpointLacksASidecar(t *testing.T) {
 	p.must(err)
 	_, err = checkpoint.Write(t.Context(), p.mem, state, checkpoint.WriteOptions{V2: true})
 	p.must(err)
-	p.checkPlace("complete", 2, inForce)
+	p.checkPlace("complete", 2, InForce)
 
 	var sidecars []string
 	for e, err := range p.mem.List(t.Context(), Dir+"/_sidecars", "") {
@@ -96,7 +95,7 @@ func TestTheChainDecidesIfACheckpointLacksASidecar(t *testing.T) {
 		t.Fatal("the checkpoint has no sidecar")
 	}
 	p.delete(sidecars...)
-	p.checkPlace("incomplete", 2, inForce)
+	p.checkPlace("incomplete", 2, InForce)
 }
 
 func TestALateCommitOfAnyKindIsNoticed(t *testing.T) {
@@ -120,9 +119,9 @@ func TestALateCommitOfAnyKindIsNoticed(t *testing.T) {
 			p.appends(3, 3)
 			p.put(CommitName(2), []byte(text), turn(9))
 			if isLate {
-				p.checkPlace(name+" that is late", 2, buried)
+				p.checkPlace(name+" that is late", 2, Buried)
 			} else {
-				p.checkPlace(name+" with a wrong clock", 2, inForce)
+				p.checkPlace(name+" with a wrong clock", 2, InForce)
 			}
 		}
 	}
@@ -135,11 +134,11 @@ func TestWhatACheckpointMayChange(t *testing.T) {
 	metadata := metadataLine("table", `"a":"b"`)
 	for name, tt := range map[string]struct {
 		commit, inCheckpoint string
-		looksLate            logtail.Place
+		looksLate            Place
 	}{
-		"an expired batch": {`{"txn":{"appId":"app","version":1,"lastUpdated":1}}`, emptyLine, unclear},
+		"an expired batch": {`{"txn":{"appId":"app","version":1,"lastUpdated":1}}`, emptyLine, Unclear},
 		"the spelling of the schema": {
-			metadata, strings.Replace(metadata, `{\"type\":\"struct\",\"fields\":[]}`, respelled, 1), inForce,
+			metadata, strings.Replace(metadata, `{\"type\":\"struct\",\"fields\":[]}`, respelled, 1), InForce,
 		},
 	} {
 		p := newPastLog(t)
@@ -147,7 +146,7 @@ func TestWhatACheckpointMayChange(t *testing.T) {
 		p.commit(1, tt.inCheckpoint)
 		p.appends(2, 2)
 		p.commit(1, tt.commit)
-		p.checkPlace(name, 1, inForce)
+		p.checkPlace(name, 1, InForce)
 		p.mem.SetModTime(CommitName(1), turn(9))
 		p.checkPlace(name+" with a wrong clock", 1, tt.looksLate)
 		if _, err := p.log().After(t.Context(), 0); err != nil {
@@ -223,7 +222,7 @@ func TestACatalogsCommitsAreNeverInDoubt(t *testing.T) {
 	if got, err := log.After(t.Context(), 2); len(got) != 2 || err != nil {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := log.Locate(t.Context(), 3); got != inForce || err != nil {
+	if got, err := log.Locate(t.Context(), 3); got != InForce || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 	p.must(log.checkStillListed(t.Context(), 3, logstore.Entry{Size: 1}, logstore.Entry{Size: 2}))

@@ -45,7 +45,7 @@ func Lit(v any) Expr {
 	case string:
 		return value(StringOf(v))
 	case []byte:
-		return value(BinaryOf(string(v)))
+		return value(binaryOf(string(v)))
 	case time.Time:
 		return value(IntOf(schema.Timestamp, v.UnixMicro()))
 	}

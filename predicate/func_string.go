@@ -203,7 +203,7 @@ var stringFunctions = []Function{
 		if err != nil {
 			return NullOf(schema.Type{Kind: schema.Binary})
 		}
-		return BinaryOf(string(b))
+		return binaryOf(string(b))
 	})},
 	{Name: "bin", NullIn: true, resolve: signature(toString, 0, aLong), Eval: pure(func(a []Value) Value {
 		return StringOf(strconv.FormatUint(uint64(a[0].I), 2))
@@ -578,7 +578,7 @@ func unbase64(_ *Env, a []Value, _ schema.Type) (Value, error) {
 	if err != nil {
 		return Value{}, &UnsupportedError{Reason: "unbase64: " + err.Error()}
 	}
-	return BinaryOf(string(b)), nil
+	return binaryOf(string(b)), nil
 }
 
 func urlDecode(s string) (string, error) {

@@ -299,7 +299,7 @@ func FuzzFunctions(f *testing.F) {
 		pool := []Expr{
 			l(StringOf(a)), l(StringOf(b)), l(IntOf(schema.Long, i)), l(IntOf(schema.Integer, int64(int32(i)))),
 			l(FloatOf(schema.Double, d)),
-			l(IntOf(schema.Date, int64(int32(i)))), l(IntOf(schema.Timestamp, i)), l(BinaryOf(a)),
+			l(IntOf(schema.Date, int64(int32(i)))), l(IntOf(schema.Timestamp, i)), l(binaryOf(a)),
 		}
 		name := names[int(n)%len(names)]
 		for shift := range pool {

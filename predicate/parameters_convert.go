@@ -149,7 +149,7 @@ func exactNumber(text string, beside schema.Type) (Expr, error) {
 // decimal or a float as two doubles. Then neighboring decimals would be equal, and the float 0.1 would not be "0.1".
 func textConstant(text string, beside schema.Type) Expr {
 	if beside.Kind == schema.Binary {
-		return Lit(BinaryOf(text))
+		return Lit(binaryOf(text))
 	}
 	if beside.Kind == schema.Float {
 		if v, err := strconv.ParseFloat(text, 32); err == nil {

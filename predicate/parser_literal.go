@@ -157,7 +157,7 @@ func (p *parser) typedLiteral(name string) (Expr, error) {
 			text = "0" + text
 		}
 		if data, err := hex.DecodeString(text); err == nil {
-			return &Literal{Value: BinaryOf(string(data))}, nil
+			return &Literal{Value: binaryOf(string(data))}, nil
 		}
 	case "TIME":
 		return &Opaque{SQL: p.source(at), Reason: "the type time is not known to this version"}, nil

@@ -272,7 +272,7 @@ func (v Value) SQL() string {
 		return "CAST(" + text + "BD AS " + t.String() + ")"
 	case schema.String:
 		if !utf8.ValidString(v.S) {
-			return "CAST(" + BinaryOf(v.S).SQL() + " AS " + t.String() + ")"
+			return "CAST(" + binaryOf(v.S).SQL() + " AS " + t.String() + ")"
 		}
 		if t.Collation != "" {
 			return quoteString(v.S) + " COLLATE " + t.Collation

@@ -45,8 +45,8 @@ func FloatOf(k schema.Kind, f float64) Value { return Value{Type: schema.Type{Ki
 // StringOf returns a String value.
 func StringOf(s string) Value { return Value{Type: schema.Type{Kind: schema.String}, S: s} }
 
-// BinaryOf returns a Binary value with the bytes of s.
-func BinaryOf(s string) Value { return Value{Type: schema.Type{Kind: schema.Binary}, S: s} }
+// binaryOf returns a Binary value with the bytes of s.
+func binaryOf(s string) Value { return Value{Type: schema.Type{Kind: schema.Binary}, S: s} }
 
 // DecimalOf returns a Decimal value, given its unscaled value.
 func DecimalOf(unscaled decimal128.Num, precision, scale uint8) Value {

@@ -21,7 +21,7 @@ func TestValueString(t *testing.T) {
 		{FloatOf(schema.Float, 0.1), "0.1"},
 		{DecimalOf(decimal128.FromI64(-150), 10, 2), "-1.50"},
 		{StringOf("it's"), `'it\'s'`},
-		{BinaryOf("\x01\xff"), "X'01FF'"},
+		{binaryOf("\x01\xff"), "X'01FF'"},
 		{IntOf(schema.Date, 0), "1970-01-01"},
 		{IntOf(schema.Timestamp, 1), "1970-01-01 00:00:00.000001Z"},
 		{IntOf(schema.TimestampNTZ, 0), "1970-01-01 00:00:00"},

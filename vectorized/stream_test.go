@@ -280,7 +280,7 @@ func TestVerdictsAndWhy(t *testing.T) {
 }
 
 func TestWholeTableReads(t *testing.T) {
-	if _, err := Compile(nil, Options{}); !errors.Is(err, ErrNoReads) {
+	if _, err := Compile(nil, Options{}); !errors.Is(err, errNoReads) {
 		t.Errorf("no reads: %v", err)
 	}
 	p, err := Compile(append(mustBind(t, "l < 5"), nil), Options{})

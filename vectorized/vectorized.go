@@ -37,9 +37,8 @@ type Options struct {
 	Reference bool
 }
 
-// ErrNoReads is returned by [Compile] if there are no reads. The caller must distinguish between reading nothing and
-// reading the whole table: a nil predicate reads the whole table.
-var ErrNoReads = errors.New("no reads to compile")
+// errNoReads makes the caller distinguish between reading nothing and reading the whole table.
+var errNoReads = errors.New("no reads to compile")
 
 // A PanicError reports a panic in this package or in a source. It is a bug, and means that nothing is proven.
 type PanicError struct {
@@ -84,7 +83,7 @@ type read struct {
 }
 
 // Compile compiles the reads of one transaction. A file may match if some read may match it. All reads must be bound to
-// the same table. A nil read reads the whole table. An error proves nothing.
+// the same table. A nil read reads the whole table, and no reads at all are an error. An error proves nothing.
 func Compile(reads []*predicate.Predicate, o Options) (p *Program, err error) {
 	defer recoverTo(&err)
 	return CompileAll(predicate.Gather(reads), o)
@@ -94,7 +93,7 @@ func Compile(reads []*predicate.Predicate, o Options) (p *Program, err error) {
 func CompileAll(reads *predicate.Alternatives, o Options) (p *Program, err error) {
 	defer recoverTo(&err)
 	if reads.Len() == 0 {
-		return nil, ErrNoReads
+		return nil, errNoReads
 	}
 	if reads.Err != nil {
 		return nil, reads.Err

@@ -11,7 +11,6 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
-	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -25,7 +24,7 @@ func Buried(ctx context.Context, log *deltalog.Log, deadline time.Time) (Finding
 	defer cancel()
 	var buried []string
 	for _, c := range suspects(ctx, log.Guarded()) {
-		if place, err := log.Locate(ctx, c.Version); err == nil && place == logtail.Buried {
+		if place, err := log.Locate(ctx, c.Version); err == nil && place == deltalog.Buried {
 			buried = append(buried, fmt.Sprintf("version %d, written %s", c.Version,
 				c.Entry.ModTime.UTC().Format("2006-01-02 15:04:05 UTC")))
 		}

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/log/logtail"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -166,5 +165,5 @@ func IsInForce(ctx context.Context, log *deltalog.Log, version int64) (bool, err
 	if errors.Is(err, logstore.ErrNotFound) { // the listing lags behind, so no checkpoint covers the commit
 		return true, nil
 	}
-	return place == logtail.InForce, err
+	return place == deltalog.InForce, err
 }
