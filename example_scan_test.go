@@ -11,7 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/store/memstore"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
 
@@ -121,7 +121,7 @@ type listPrice struct {
 func priceList() *deltaskip.Table {
 	ctx := context.Background()
 	d := deltaskip.Definition{Properties: map[string]string{"delta.enableChangeDataFeed": "true"}}
-	table, err := deltaskip.CreateFor[listPrice](ctx, memstore.New(), d, deltaskip.Options{})
+	table, err := deltaskip.CreateFor[listPrice](ctx, &storetest.Mem{}, d, deltaskip.Options{})
 	if err == nil {
 		_, err = deltaskip.AppendRows(ctx, table, []listPrice{{"tea", 250}, {"water", 0}})
 	}
