@@ -25,6 +25,8 @@ type update struct {
 
 	add   action.Add                        // the current file, without its statistics
 	known map[unsafe.Pointer]knownPartition // by the address of a map of partition values, which files share
+
+	current file // scratch: a local variable would move to the heap, because the policy gets its address
 }
 
 func (c *compactor) newUpdate() *update {
@@ -91,8 +93,8 @@ func (u *update) NeedsRecords(c *storedadds.Columns, i int) bool {
 	}
 	add := &u.add
 	c.Fill(add, i)
-	f := u.fileWith(add, storedadds.Unknown)
-	return !u.clusteredByOthers(add) && !u.policy.hasEnough(u.census.partitions[u.partitionOf(add).key], &f)
+	u.current = u.fileWith(add, storedadds.Unknown)
+	return !u.clusteredByOthers(add) && !u.policy.hasEnough(u.census.partitions[u.partitionOf(add).key], &u.current)
 }
 
 // A knownPartition is what an update has found out about some partition values.
@@ -126,9 +128,10 @@ func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
 	if s.newest.Path == "" || isNewer(add, &s.newest) {
 		s.newest = *add
 	}
-	f := u.fileWith(add, c.Records[i])
+	f := &u.current
+	*f = u.fileWith(add, c.Records[i])
 	f.Ref = ref
-	if u.clusteredByOthers(add) || u.omits != nil && u.omits(&f) || !u.policy.counts(&f) {
+	if u.clusteredByOthers(add) || u.omits != nil && u.omits(f) || !u.policy.counts(f) {
 		return
 	}
 	partition := u.partitionOf(add)
@@ -136,15 +139,15 @@ func (u *update) Add(c *storedadds.Columns, i int, ref fileindex.Ref) {
 		return
 	}
 	key := partition.key
-	if !u.policy.belongs(key, &f, u.getsAll) {
+	if !u.policy.belongs(key, f, u.getsAll) {
 		return
 	}
-	if p := s.partitions[key]; u.policy.hasEnough(p, &f) {
+	if p := s.partitions[key]; u.policy.hasEnough(p, f) {
 		p.lacksUnsorted = true
 		return
 	}
 	u.Remove(ref.File) // a checkpoint may list a file twice
-	kept := new(f)
+	kept := new(*f)
 	kept.partition = s.partition(key)
 	// Paths only order files of the same age, so they aren't worth much memory.
 	if s.bytes < s.limit/pathShare {
