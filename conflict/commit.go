@@ -44,7 +44,7 @@ type Committer struct {
 	hazards *hazards.Record
 	ledger  *ledger.Ledger
 	writing atomic.Pointer[string] // the transaction id of the last commit that was sent
-	arbiter storekind.Arbiter      // nil if the store itself decides who gets a version
+	arbiter storekind.Arbiter      // nil unless a catalog assigns the versions
 	watch   *overwriteWatch        // nil if no other writer overwrites commits in this store
 	// notifying is held while moved is called, so that commits arrive in order. It is not a mutex, because moved calls
 	// the program, which may wait for anything.

@@ -325,7 +325,7 @@ func (t *Table[K, V, R]) free(g *Group[K, V, R]) {
 	g.keys = nil
 }
 
-// Seal returns the calls for a group's next transaction. It takes in those that have waited for the group's keys.
+// Seal returns the calls for a group's next transaction. Calls that wait for the group's keys join it first.
 func (t *Table[K, V, R]) Seal(g *Group[K, V, R]) []*Call[K, V, R] {
 	t.mu.Lock()
 	defer t.mu.Unlock()
