@@ -2,7 +2,6 @@ package deltaskip
 
 import (
 	"context"
-	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -97,24 +96,6 @@ func (t *Table) UpdateExprWith(
 	defer t.enter().Leave(ctx)
 	defer t.beginCall().End()
 	return t.changes.Update(ctx, where, assign.New(set.SQL, set.Args), o)
-}
-
-// Overwrite replaces rows of the table by those of a stream, in one commit: readers see the old rows or the new ones.
-// By default it replaces all rows, so an empty stream empties the table. It reads the stream as [Table.AppendStream]
-// does. A new row for which [OverwriteOptions].Where isn't TRUE is a [*RowError].
-//
-//	result, err := table.Overwrite(ctx, deltaskip.OverwriteOptions{Where: "day = ?", Args: []any{day}}, batches)
-//
-// If others add, change or delete rows that it replaces after the call has begun, the error matches [ErrConflict], and
-// nothing is written. Compactions and changes of other rows don't count. To replace such rows, too, set a Confirm that
-// accepts them. If others rename or drop a column or field meanwhile, the error matches ErrConflict even with Confirm.
-// Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
-func (t *Table) Overwrite(
-	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
-) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	return change.Overwrite(ctx, change.On(t.live), o, batches)
 }
 
 // change carries out work that the command describes, such as a deletion that is limited to the rows that a user has

@@ -64,17 +64,6 @@ type ChangeOptions = params.Options
 //	Options                  embedded ChangeOptions; its Actions are committed, too
 type UpsertOptions = params.UpsertOptions
 
-// OverwriteOptions say which rows an overwrite replaces; by default all. [params.OverwriteOptions] has the details.
-//
-//	Where      string                    only the rows for which this predicate is TRUE
-//	Args       []any                     values of its parameters (?)
-//	Partitions bool                      only the partitions that the new rows have
-//	AddColumns bool                      add the columns that the table lacks
-//	Confirm    func(ChangeResult) error  may reject the commit, or accept that it replaces rows of other writers
-//	Actions, Files, Budget, Progress     as in ChangeOptions
-//	UserMetadata                         as in ChangeOptions
-type OverwriteOptions = params.OverwriteOptions
-
 // CompactOptions control how files are compacted. [params.CompactOptions] has the details.
 //
 //	Where        string  predicate over partition columns; empty means all partitions
