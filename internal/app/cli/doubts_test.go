@@ -148,35 +148,6 @@ func TestDoubtfulCSVCreatesNoTable(t *testing.T) {
 	s.has("at 2019-06-29T04:00:00Z")
 }
 
-func TestColumnsInDirectoriesAboveTheInput(t *testing.T) {
-	s := newSandbox(t, nil)
-	s.write("in/site=oslo/a.csv", []byte("id\n1\n"))
-	s.write("in/site=rome/a.csv", []byte("id\n2\n"))
-	const both = " in/site=oslo/a.csv in/site=rome/a.csv"
-	s.run("append t --create"+both, exitError, "column site", "--ignore-extra")
-	s.run("append t --create in --format csv", exitDone, "site string")
-	s.run("append t in/site=oslo/a.csv", exitError, "column site", "--ignore-extra")
-	s.run("upsert t in/site=oslo/a.csv --key id --partial", exitError, "column site", "--ignore-extra")
-	s.write("json/site=oslo/a.json", []byte(`{"id":3}`))
-	s.run("append t json/site=oslo/a.json", exitError, "column site", "--ignore-extra")
-	s.has("id,site 1,oslo 2,rome")
-	s.write("json/site=oslo/a.json", []byte(`{"id":3,"site":"oslo"}`))
-	s.quietly("append t json/site=oslo/a.json")
-	s.run("append t in/site=oslo/a.csv --ignore-extra", exitDone, "1 row")
-
-	s.run("append left --create --ignore-extra"+both, exitDone, "2 rows")
-	s.run("append left"+both, exitDone, "2 rows")
-	s.run("append left --add-columns"+both, exitError, "column site")
-	s.run("upsert left --key id --order-by id"+both, exitDone)
-	s.run("append one --create in/site=oslo/a.csv in/site=oslo/a.csv", exitDone, "2 rows")
-
-	const null = " in/site=__HIVE_DEFAULT_PARTITION__/a.csv"
-	s.write(null[1:], []byte("id\n3\n"))
-	s.run("append t"+null, exitDone, "1 row")
-	s.run("append new --create in/site=oslo/a.csv"+null, exitError, "column site")
-	s.run("append new --create"+null+" in/site=oslo/a.csv", exitError, "column site")
-}
-
 func TestJSONWithTheColumnOfADirectoryAboveIt(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.csv": "id,site\n1,oslo\n"})
 	s.quietly("append t a.csv --create")

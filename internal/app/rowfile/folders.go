@@ -26,6 +26,9 @@ import (
 type FolderValue struct {
 	Column string
 	Text   string // empty for NULL
+	// above is set for a folder that is not below the path that the user gave. Its name may have nothing to do with the
+	// rows, so it adds no column: it only fills one that the table has.
+	above bool
 }
 
 // nullFolder is the value in the name of the folder for NULL.
@@ -41,7 +44,16 @@ func FolderValues(dir string) (values []FolderValue) {
 		if text == nullFolder {
 			text = ""
 		}
-		values = append(values, FolderValue{unescape(column), unescape(text)})
+		values = append(values, FolderValue{Column: unescape(column), Text: unescape(text)})
+	}
+	return values
+}
+
+// FoldersAbove is like [FolderValues] for a folder that the user gave, or the folder of a file that the user gave.
+func FoldersAbove(dir string) []FolderValue {
+	values := FolderValues(filepath.Clean(dir))
+	for i := range values {
+		values[i].above = true
 	}
 	return values
 }
@@ -91,8 +103,7 @@ func FilesIn(ctx context.Context, folder string) (sources []Source, bytes int64,
 			Name:    name,
 			Open:    func(context.Context) (io.ReadCloser, error) { return os.Open(name) },
 			Format:  Parquet,
-			Folders: FolderValues(below),
-			Unused:  FolderValues(folder),
+			Folders: append(FoldersAbove(folder), FolderValues(below)...),
 		})
 		bytes += info.Size()
 		return ctx.Err()
@@ -117,6 +128,9 @@ func (c *columns) addFolders(inputs []*input) {
 	spellings := map[value]string{}
 	for _, in := range inputs {
 		for _, v := range in.Folders {
+			if v.above && !c.known.has(v.Column) {
+				continue
+			}
 			found := c.addText(v.Column)
 			if found.guess == nil || v.Text == "" {
 				continue
@@ -150,7 +164,7 @@ func (v FolderValue) kind() kind {
 
 // withFolders returns a function that adds the values of the input's folders to a batch, and passes it to emit.
 func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error) func(arrow.RecordBatch) error {
-	if len(in.Folders)+len(in.Unused) == 0 {
+	if len(in.Folders) == 0 {
 		return emit
 	}
 	known := namesOf(s)
@@ -163,10 +177,14 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 		defer func() { datacolumn.Release(added) }()
 		for _, v := range slices.Backward(in.Folders) { // the inner folder counts if two have the same column
 			field, ok := known.find(v.Column)
-			if has(v.Column) || !ok && in.o.IgnoreExtra {
+			switch {
+			case has(v.Column), !ok && in.o.IgnoreExtra:
 				continue
-			}
-			if !ok {
+			case !ok && v.above:
+				in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
+					"To load it, name it in --schema, with --create or --add-columns.", schema.QuoteName(v.Column)))
+				continue
+			case !ok:
 				return ExtraColumn(v.Column)
 			}
 			a, err := v.repeat(field, int(batch.NumRows()), in.o)
@@ -177,15 +195,6 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 			fields = append(fields, field)
 			added = append(added, a)
 		}
-		if err := in.checkUnused(has, known.has, in.o); err != nil {
-			return err
-		}
-		for _, v := range in.Unused {
-			if !has(v.Column) {
-				in.o.Note(fmt.Sprintf("The column %s is only in the names of directories, and is not loaded. "+
-					"To load it, give the directory that contains them as FILE.", schema.QuoteName(v.Column)))
-			}
-		}
 		arrays := slices.Concat(batch.Columns(), added)
 		whole := array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, batch.NumRows())
 		defer whole.Release()
@@ -193,40 +202,27 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 	}
 }
 
-// checkUnused refuses to lose a value that only a directory above the source has. has reports whether the source has a
-// column, and needs whether the rows should have it.
-func (s *Source) checkUnused(has, needs func(column string) bool, o *Options) error {
-	for _, v := range s.Unused {
-		if v.Text != "" && needs(v.Column) && !has(v.Column) && !o.IgnoreExtra {
-			return fmt.Errorf("the column %s is only in the names of directories: to load it, give the directory "+
-				"that contains them as FILE; to leave it out, add --ignore-extra", schema.QuoteName(v.Column))
-		}
+// AddColumnsOfFolders lets the folders above the given paths add the columns that the rows need: those with one of the
+// given names, and those whose values differ between sources. Call it before [Reader.Columns].
+func (r *Reader) AddColumnsOfFolders(named []string) {
+	needed := map[string]bool{}
+	for _, name := range named {
+		needed[key(name)] = true
 	}
-	return nil
-}
-
-// CheckFolders refuses the columns that [Reader.Columns] has found if they lack one that only the directories above the
-// sources name. The rows need it if it is among wanted, or if new columns are welcome and its values differ.
-func (r *Reader) CheckFolders(found, wanted *arrow.Schema, addsColumns bool) error {
 	texts := map[string]string{} // the last one of each column
-	differs := map[string]bool{}
 	for _, in := range r.inputs {
-		for _, v := range in.Unused {
-			if other, ok := texts[v.Column]; ok && other != v.Text {
-				differs[v.Column] = true
+		for _, v := range in.Folders {
+			if other, ok := texts[key(v.Column)]; ok && other != v.Text && !r.o.IgnoreExtra {
+				needed[key(v.Column)] = true
 			}
-			texts[v.Column] = v.Text
+			texts[key(v.Column)] = v.Text
 		}
 	}
-	has := namesOf(found).has
-	isWanted := namesOf(wanted).has
-	needs := func(column string) bool { return isWanted(column) || addsColumns && differs[column] }
 	for _, in := range r.inputs {
-		if err := in.checkUnused(has, needs, in.o); err != nil {
-			return fmt.Errorf("%s: %w", in.Name, err)
+		for i, v := range in.Folders {
+			in.Folders[i].above = v.above && !needed[key(v.Column)]
 		}
 	}
-	return nil
 }
 
 // repeat returns an array with n copies of the value, in the type of its column. The caller releases it.

@@ -43,7 +43,7 @@ func FuzzFolderValues(f *testing.F) {
 		folder := hiveEscaped(column) + "=" + cmp.Or(hiveEscaped(text), nullFolder)
 		dir := above + string(filepath.Separator) + folder
 		if got := FolderValues(dir); !slices.Equal(got, want) {
-			t.Errorf("%q has %q, want %q", dir, got, want)
+			t.Errorf("%q has %v, want %v", dir, got, want)
 		}
 	})
 }

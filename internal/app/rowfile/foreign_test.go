@@ -120,7 +120,7 @@ func TestTypesOfFoldersChangeNoValue(t *testing.T) {
 			}
 			var sources []Source
 			for text := range strings.FieldsSeq(tt.folders) {
-				sources = append(sources, Source{Name: text, Open: open, Folders: []FolderValue{{"p", text}}})
+				sources = append(sources, Source{Name: text, Open: open, Folders: FolderValues("p=" + text)})
 			}
 			r := NewReader(sources, Options{})
 			defer r.Close()

@@ -30,8 +30,6 @@ type Source struct {
 	Format Format
 	// Folders has the values that the folders above a file give to all its rows. The file's own columns come first.
 	Folders []FolderValue
-	// Unused has such values that are not loaded. It is an error if the rows need one, and the file lacks it.
-	Unused []FolderValue
 }
 
 // An input is a source that a [Reader] reads.

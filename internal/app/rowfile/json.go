@@ -76,7 +76,7 @@ func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error
 		if d.o.IgnoreExtra && len(found.fields) == 0 {
 			return errNoColumns
 		}
-		return d.source.checkUnused(found.has, known.has, d.o)
+		return nil
 	})
 	if err := d.decodeFrom(io.TeeReader(d.in, keys), s, emit); err != nil {
 		return err

@@ -27,7 +27,8 @@ or zstd. Without a FILE, or for -, the rows come from standard input. Columns ar
 a value doesn't fit its column exactly, or the input is cut off, nothing is committed.
 
 A FILE may be a directory of Parquet files, or of the files that --format names. Subdirectories
-such as site=oslo give a column to the rows below them.`
+such as site=oslo give a column to the rows below them. Such directories in the path of a FILE fill
+a column that the table has and the file lacks.`
 
 // rowInput holds the flags that say how to read rows.
 type rowInput struct {
@@ -169,7 +170,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 			s.bytes = -1
 		default:
 			from.Open = func(context.Context) (io.ReadCloser, error) { return os.Open(name) }
-			from.Unused = rowfile.FolderValues(filepath.Dir(name))
+			from.Folders = rowfile.FoldersAbove(filepath.Dir(name))
 			s.expect(info.Size())
 		}
 		sources = append(sources, from)

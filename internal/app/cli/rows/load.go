@@ -232,13 +232,16 @@ func merged(first, second []arrow.Field) *arrow.Schema {
 func (l *load) findColumns(ctx context.Context) (err error) {
 	l.input.begin("looked at")
 	known := merged(l.columns.Fields(), l.declared)
+	if d := l.definition; l.table == nil || l.addColumns {
+		l.input.AddColumnsOfFolders(slices.Concat(d.PartitionBy, d.ClusterBy, d.Keys, l.key))
+	}
 	if l.columns, err = l.input.Columns(ctx, known); err != nil {
 		return err
 	}
 	if unclear := l.input.Unclear(); unclear != nil && l.table == nil { // a new table gets all columns
 		l.Note(fmt.Sprintf("Some columns become strings, because %v.", unclear))
 	}
-	return l.input.CheckFolders(l.columns, known, l.table == nil || l.addColumns)
+	return nil
 }
 
 // rows returns the rows of the input. It notes the columns of the table that they lack.

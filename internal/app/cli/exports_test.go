@@ -1,0 +1,44 @@
+package cli
+
+import "testing"
+
+func TestDirectoriesAboveTheInputFillColumns(t *testing.T) {
+	s := newSandbox(t, map[string]string{"first.csv": "id,year,site\n0,2025,bonn\n"})
+	s.write("in/year=2026/site=oslo/a.csv", []byte("id\n1\n"))
+	s.write("in/year=2026/site=rome/a.csv", []byte("id\n2\n"))
+	s.write("in/year=2027/site=oslo/a.json", []byte(`{"id":3}`))
+	s.write("in/year=2027/site=rome/a.csv", []byte("id,site\n4,Roma\n"))
+	s.write("in/year=2028/site=__HIVE_DEFAULT_PARTITION__/a.csv", []byte("id\n5\n"))
+	s.write("in/year=next/site=oslo/a.csv", []byte("id\n6\n"))
+	s.quietly("append t first.csv --create --partition-by year")
+
+	s.quietly("append t in/year=2026 --format csv")
+	s.quietly("append t in/year=2027/site=oslo/a.json")
+	s.quietly("append t in/year=2027/site=rome --format csv")
+	s.quietly("append t in/year=2026/../year=2028/site=__HIVE_DEFAULT_PARTITION__/a.csv --ignore-extra")
+	const all = "id,year,site 0,2025,bonn 1,2026,oslo 2,2026,rome 3,2027,oslo 4,2027,Roma 5,2028,"
+	s.has(all)
+
+	s.run("upsert t in/year=2026/site=oslo --format csv --key year,id", exitDone, "inserted 0 rows, updated 1")
+	s.run("overwrite t in/year=2026 --format csv --where year=2026 --yes", exitDone, "replaced 2 rows with 2")
+	s.run("append t in/year=next --format csv", exitError, "its directory for column year")
+	s.has(all)
+}
+
+func TestDirectoriesAboveTheInputAddOnlyNeededColumns(t *testing.T) {
+	s := newSandbox(t, nil)
+	s.write("run=7/site=oslo/a.csv", []byte("id\n1\n"))
+	s.write("run=7/site=rome/a.csv", []byte("id\n2\n"))
+	const oslo = " run=7/site=oslo/a.csv"
+	const both = oslo + " run=7/site=rome/a.csv"
+	s.run("append t --create"+both, exitDone, "The column run is only in the names of directories")
+	s.has("id,site 1,oslo 2,rome")
+	s.run("append parts --create --partition-by site"+oslo, exitDone, "site string")
+	s.run("append named --create --schema 'run int'"+oslo, exitDone, "run int")
+	s.run("read named --format csv", exitDone, "1,7")
+
+	s.run("append left --create --ignore-extra"+both, exitDone, "with the columns id bigint appended")
+	s.run("append left"+both, exitDone, "The column site is only in the names of directories")
+	s.run("append left --add-columns"+both, exitDone)
+	s.run("read left --where \"site = 'rome'\" --format csv", exitDone, "id,site 2,rome")
+}
