@@ -1,6 +1,10 @@
 package cli
 
-import "testing"
+import (
+	"bytes"
+	"compress/gzip"
+	"testing"
+)
 
 func TestDirectoriesAboveTheInputFillColumns(t *testing.T) {
 	s := newSandbox(t, map[string]string{"first.csv": "id,year,site\n0,2025,bonn\n"})
@@ -41,4 +45,42 @@ func TestDirectoriesAboveTheInputAddOnlyNeededColumns(t *testing.T) {
 	s.run("append left"+both, exitDone, "The column site is only in the names of directories")
 	s.run("append left --add-columns"+both, exitDone)
 	s.run("read left --where \"site = 'rome'\" --format csv", exitDone, "id,site 2,rome")
+}
+
+func TestEmptyPartsOfAFinishedExportHaveNoRows(t *testing.T) {
+	var packed bytes.Buffer
+	if err := gzip.NewWriter(&packed).Close(); err != nil {
+		t.Fatal(err)
+	}
+	s := newSandbox(t, nil)
+	s.write("json/part-0.json", nil)
+	s.write("json/part-1.json", []byte(`{"id":1}`))
+	s.write("json/part-2.json.gz", packed.Bytes())
+	s.run("append t json --format jsonl --create", exitError, "part-0.json: it is empty", "remove the file")
+	s.write("json/_SUCCESS", nil)
+	s.run("append t json --format jsonl --create", exitDone, "appended 1 row")
+	s.run("upsert t json/part-0.json json/part-1.json --key id", exitDone, "updated 1")
+	s.run("append t json/part-0.json", exitError, "it is empty")
+
+	s.write("csv/_SUCCESS", nil)
+	s.write("csv/id=2/part-0.csv", nil)
+	s.write("csv/id=2/part-1.csv", []byte("id\n"))
+	s.write("csv/id=2/part-2.csv", []byte("id\n2\n"))
+	s.run("append t csv/id=2 --format csv", exitDone, "appended 1 row")
+
+	s.write("parquet/_SUCCESS", nil)
+	s.write("parquet/part-0.parquet", nil)
+	s.run("append t parquet", exitError, "it is empty")
+	s.run("append t parquet/part-0.parquet json/part-1.json", exitError, "it is empty")
+
+	s.write("empty/_SUCCESS", nil)
+	s.write("empty/part-0.json", nil)
+	s.write("none/_SUCCESS", nil)
+	for _, input := range []string{" empty --format jsonl", " none"} {
+		s.run("append t"+input, exitDone, "appended 0 rows")
+		s.run("upsert t --key id"+input, exitDone, "inserted 0 rows")
+		s.run("overwrite t --yes"+input, exitError, "--allow-empty")
+		s.run("append new --create"+input, exitError, "give --schema")
+	}
+	s.has("id 1 2")
 }

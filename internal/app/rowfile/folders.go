@@ -104,14 +104,28 @@ func FilesIn(ctx context.Context, folder string) (sources []Source, bytes int64,
 			Open:    func(context.Context) (io.ReadCloser, error) { return os.Open(name) },
 			Format:  Parquet,
 			Folders: append(FoldersAbove(folder), FolderValues(below)...),
+			IsPart:  true,
 		})
 		bytes += info.Size()
 		return ctx.Err()
 	})
-	if err == nil && len(sources) == 0 {
+	if err == nil && len(sources) == 0 && !isFinished(folder) {
 		err = fmt.Errorf("the directory %s has no files: the program that wrote it may have failed", folder)
 	}
 	return sources, bytes, err
+}
+
+// isFinished reports whether a folder belongs to an export whose writer has marked it as complete, as Spark and Hadoop
+// do. The marker is above the folders of partitions.
+func isFinished(folder string) bool {
+	for folder = filepath.Clean(folder); ; folder = filepath.Dir(folder) {
+		if _, err := os.Stat(filepath.Join(folder, "_SUCCESS")); err == nil {
+			return true
+		}
+		if !strings.Contains(filepath.Base(folder), "=") {
+			return false
+		}
+	}
 }
 
 func isHidden(entry fs.DirEntry) bool {

@@ -10,6 +10,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"path/filepath"
 	"reflect"
 
 	"github.com/klauspost/compress/gzip"
@@ -30,6 +31,8 @@ type Source struct {
 	Format Format
 	// Folders has the values that the folders above a file give to all its rows. The file's own columns come first.
 	Folders []FolderValue
+	// IsPart is set for a file that may be one part of an export. Name is then its path.
+	IsPart bool
 }
 
 // An input is a source that a [Reader] reads.
@@ -73,7 +76,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	case err != nil && err != io.EOF:
 		return cutOff(err)
 	case len(head) == 0:
-		return errEmpty
+		return in.checkEmpty()
 	}
 	from := cmp.Or(in.o.Encoding, encoding.Nop)
 	text, _ := io.ReadAll(rowbuild.ToUTF8(bytes.NewReader(head), from)) // the head may end inside a character
@@ -140,6 +143,18 @@ func (in *input) readCSVQuietly(ctx context.Context, use func(*csvDecoder) error
 }
 
 var errEmpty = errors.New("it is empty: the program that wrote it may have failed")
+
+// checkEmpty refuses an input without bytes, unless it is a part of a finished export. Spark writes the first part
+// even if it has no rows. Parquet and Arrow would still have a schema.
+func (in *input) checkEmpty() error {
+	switch format := cmp.Or(in.o.Format, in.Format, ByExtension(in.Name)); {
+	case !in.IsPart || format.Binary():
+		return errEmpty
+	case !isFinished(filepath.Dir(in.Name)):
+		return fmt.Errorf("%w. If it only had no rows, remove the file", errEmpty)
+	}
+	return nil
+}
 
 // cutOff explains the errors for input that may end too early.
 func cutOff(err error) error {

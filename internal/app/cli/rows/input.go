@@ -171,6 +171,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 		default:
 			from.Open = func(context.Context) (io.ReadCloser, error) { return os.Open(name) }
 			from.Folders = rowfile.FoldersAbove(filepath.Dir(name))
+			from.IsPart = len(files) > 1
 			s.expect(info.Size())
 		}
 		sources = append(sources, from)
