@@ -215,10 +215,31 @@ func (d *csvDecoder) signOfRow() string {
 			}
 		}
 	}
-	if d.index > 0 && !slices.Contains([]string{"0", "1"}, d.firstValue(0)) { // otherwise it numbers the rows
+	if d.index > 0 && !d.beginsWithIndex() {
 		return "its first field is empty"
 	}
 	return ""
+}
+
+// beginsWithIndex reports whether the first column, which has no name, looks like the index of pandas or R. An index
+// counts from the start, or it has a number or a date in every row. In a file without a header, other rows may have
+// that gap, too, and may repeat a value of the first line.
+func (d *csvDecoder) beginsWithIndex() bool {
+	if first := d.firstValue(0); first == "0" || first == "1" {
+		return true
+	}
+	for fields := range d.firstRows() {
+		kind := d.values.classify(trimSpace(fields[0].text))
+		if !slices.Contains(numberKinds, kind) && !slices.Contains(dateKinds, kind) {
+			return false
+		}
+		for i := d.index; i < min(len(fields), len(d.header)); i++ {
+			if name := d.header[i]; name != "" && name == trimSpace(fields[i].text) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // hasSignOfHeader reports whether the first line has something that a row would not have.
@@ -274,13 +295,25 @@ func (d *csvDecoder) firstValue(column int) string {
 // firstValues yields the values of a column that aren't missing, among the rows that came with the header.
 func (d *csvDecoder) firstValues(column int) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		rows := d.preview()
-		for more, _ := rows.next(); more; more, _ = rows.next() { // errors are left to the pass over the rows
-			if column >= len(rows.fields) || rows.unended && d.in != nil { // the rest of the row is yet to come
+		for fields := range d.firstRows() {
+			if column >= len(fields) {
 				continue
 			}
-			text, null := d.value(rows.fields[column])
+			text, null := d.value(fields[column])
 			if !null && !missingValue.MatchString(text) && !yield(text) {
+				return
+			}
+		}
+	}
+}
+
+// firstRows yields the fields of the rows with values that came with the header.
+func (d *csvDecoder) firstRows() iter.Seq[[]field] {
+	return func(yield func([]field) bool) {
+		rows := d.preview()
+		for more, _ := rows.next(); more; more, _ = rows.next() { // errors are left to the pass over the rows
+			isPartial := rows.unended && d.in != nil // the rest of the row is yet to come
+			if !isPartial && !rows.empty() && !yield(rows.fields) {
 				return
 			}
 		}
