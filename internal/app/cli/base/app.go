@@ -94,8 +94,8 @@ func (a *App) AddFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&a.asJSON, "json", false, "same as --format json")
 	flags.StringVarP(&a.Output, "output", "o", "", "write the output to `FILE`")
 	flags.StringVar(&a.Zone, "zone", "",
-		"time zone `NAME` of the sessions that read and write the table. By default, local times in predicates are "+
-			"UTC, and local times in partition values may be in any zone")
+		"time zone `NAME` of the sessions that read and write the table. Without it, commands that change rows refuse "+
+			"local times, others take those in predicates as UTC, and those in partition values may be in any zone")
 	flags.StringArrayVar(&a.alsoRead, "also-read", nil,
 		"allow reading files in this `DIR` outside the table, if the log or a symbolic link refers to them; by "+
 			"default, no other directory is read")
