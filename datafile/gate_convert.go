@@ -28,7 +28,7 @@ func sameKind(from arrow.DataType, to schema.Type) bool {
 	case schema.Boolean:
 		return id == arrow.BOOL
 	case schema.Byte, schema.Short, schema.Integer, schema.Long:
-		return arrow.IsInteger(id)
+		return arrow.IsInteger(id) || arrow.IsFloating(id) // pandas makes floats of integers with gaps
 	case schema.Float:
 		return id == arrow.FLOAT32 || id == arrow.FLOAT16
 	case schema.Double:
@@ -149,9 +149,15 @@ func (c converter) values(a arrow.Array, t schema.Type, to arrow.DataType) (arro
 	case !c.accepts(a.DataType(), t):
 		return nil, typeError(a.DataType(), t, to)
 	}
-	converted, err := datacolumn.Convert(a, t, to, c.mem)
+	convert := datacolumn.Convert
+	advice := ""
+	if arrow.IsFloating(a.DataType().ID()) && arrow.IsInteger(to.ID()) {
+		convert = datacolumn.ConvertWhole
+		advice = ": write the column as integers, with NULL for missing values"
+	}
+	converted, err := convert(a, t, to, c.mem)
 	if e, ok := errors.AsType[*datacolumn.ValueError](err); ok {
-		return nil, rowError(e.Index, "%v", e)
+		return nil, rowError(e.Index, "%v%s", e, advice)
 	}
 	if err != nil {
 		return nil, typeError(a.DataType(), t, to)

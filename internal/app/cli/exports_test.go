@@ -84,3 +84,21 @@ func TestEmptyPartsOfAFinishedExportHaveNoRows(t *testing.T) {
 	}
 	s.has("id 1 2")
 }
+
+func TestWholeDoublesFitColumnsOfIntegers(t *testing.T) {
+	s := newSandbox(t, map[string]string{"first.csv": "id,n\n1,1\n2,2\n"})
+	export := func(name, types, rows string) {
+		s.write("rows.csv", []byte("id,n\n"+rows))
+		s.run("append "+name+" rows.csv --create --schema '"+types+"'", exitDone)
+		s.run("read "+name+" -o "+name+".parquet", exitDone)
+	}
+	export("gaps", "id double, n double", "1,7\n3,\n")
+	export("full", "id bigint, n bigint", "4,8\n")
+	export("half", "id double, n double", "5,1\n6,1.5\n")
+	export("large", "id double, n double", "9007199254740992,1\n")
+	s.quietly("append t first.csv --create")
+	s.run("upsert t gaps.parquet full.parquet --key id", exitDone, "inserted 2 rows, updated 1")
+	s.run("append t half.parquet", exitError, "half.parquet: row 2", "column n", "1.5")
+	s.run("upsert t large.parquet --key id", exitError, "9.007199254740992e+15")
+	s.has("id,n 1,7 2,2 3, 4,8")
+}

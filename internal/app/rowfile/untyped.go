@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // Two of Arrow's types take their meaning from the column that they go to: null fits every column, and a UUID is bytes
@@ -30,6 +31,11 @@ func (o *Options) forColumn(a arrow.Array, f, column arrow.Field) (arrow.Array, 
 		return uuidTexts(a, o.Allocator)
 	case o.isFlag(column) && f.Type.ID() != arrow.BOOL:
 		return flags(a, o.Allocator)
+	case arrow.IsFloating(f.Type.ID()) && arrow.IsInteger(column.Type.ID()):
+		// pandas makes floats only in the files that have gaps, and an upsert joins all files.
+		if whole, err := datacolumn.ConvertWhole(a, schema.Type{}, column.Type, o.Allocator); err == nil {
+			return whole, nil
+		} // otherwise the table refuses the value, and names its row
 	}
 	a.Retain()
 	return a, nil

@@ -39,7 +39,19 @@ func Convert(from arrow.Array, t schema.Type, to arrow.DataType, mem memory.Allo
 	}
 	b := array.NewBuilder(mem, to)
 	defer b.Release()
-	put := converter(from, t, b)
+	return convertAll(from, t, b, converter(from, t, b))
+}
+
+// ConvertWhole is like [Convert] for floats and a type of integers. A float must be whole, and so small that no other
+// integer is rounded to it. Files of a table never need this conversion.
+func ConvertWhole(from arrow.Array, t schema.Type, to arrow.DataType, mem memory.Allocator) (arrow.Array, error) {
+	b := array.NewBuilder(mem, to)
+	defer b.Release()
+	return convertAll(from, t, b, toIntegers(wholeFloats(from), b))
+}
+
+// convertAll calls put, which appends to b, for each value. put is nil if there is no conversion.
+func convertAll(from arrow.Array, t schema.Type, b array.Builder, put putFunc) (arrow.Array, error) {
 	if put == nil {
 		return nil, fmt.Errorf("the file holds %s, the table %s", from.DataType(), t)
 	}
@@ -233,6 +245,22 @@ func integers(from arrow.Array) integerFunc {
 		return scaled(from.Value, 1, 1)
 	case *array.Uint64:
 		return func(i int) (int64, bool) { return int64(from.Value(i)), from.Value(i) <= math.MaxInt64 }
+	}
+	return nil
+}
+
+// wholeFloats returns nil if from has no floats.
+func wholeFloats(from arrow.Array) integerFunc {
+	whole := func(v float64, significantBits int) (int64, bool) {
+		return int64(v), v == math.Trunc(v) && math.Abs(v) < float64(int64(1)<<significantBits)
+	}
+	switch from := from.(type) {
+	case *array.Float16:
+		return func(i int) (int64, bool) { return whole(float64(govalue.HalfFloat(from.Value(i).Uint16())), 11) }
+	case *array.Float32:
+		return func(i int) (int64, bool) { return whole(float64(from.Value(i)), 24) }
+	case *array.Float64:
+		return func(i int) (int64, bool) { return whole(from.Value(i), 53) }
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ import (
 var ErrType = errors.New("keys of this type can't be compared")
 
 // Convert converts keys to the type of a table's column, whose Arrow type colstats.ArrowType gives. No value changes: a
-// key that the column can't represent, such as 1.5 for an integer, equals no row, and becomes null.
+// key that the column can't represent, such as the decimal 1.5 for an integer, equals no row, and becomes null. A float
+// may be a rounded integer, so it is an error unless it stands for exactly one value of a column of integers.
 func Convert(keys arrow.Array, t schema.Type, mem memory.Allocator) (arrow.Array, error) {
 	to, ok := colstats.ArrowType(t)
 	if !ok || !predicate.Comparable(t) {
@@ -33,6 +34,13 @@ func Convert(keys arrow.Array, t schema.Type, mem memory.Allocator) (arrow.Array
 		return nil, err
 	}
 	defer plain.Release()
+	if arrow.IsFloating(plain.DataType().ID()) && t.Kind >= schema.Byte && t.Kind <= schema.Long {
+		converted, err := datacolumn.ConvertWhole(plain, t, to, mem)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w: give the keys as integers", ErrType, err)
+		}
+		return converted, nil
+	}
 	if family(plain.DataType()) == family(to) {
 		if converted, ok := datacolumn.ConvertOrNull(plain, t, to, mem); ok {
 			return converted, nil
