@@ -55,6 +55,9 @@ func (d *csvDecoder) readHeader(known names) error {
 		return err
 	}
 	d.nameIndex(known)
+	if !d.o.CSV.Verbatim {
+		d.repeats = newRepeatFinder(d.fields, d.delimiter)
+	}
 	return nil
 }
 

@@ -75,7 +75,8 @@ func (d *csvDecoder) putField(b *csvBuilder, c *csvColumn, f field) bool {
 	return err == nil && b.Put(value, null)
 }
 
-// isOrdinary reports whether the next record has values, isn't a row of totals, and needs no note about "".
+// isOrdinary reports whether the next record has values, is neither a header nor a row of totals, and needs no note
+// about "".
 func (d *csvDecoder) isOrdinary(record string, hasEmpty bool) bool {
 	if first := record[0]; first > '9' || first <= ' ' || first == d.delimiter {
 		f, _ := cutField(record, 0, d.delimiter)
@@ -83,6 +84,9 @@ func (d *csvDecoder) isOrdinary(record string, hasEmpty bool) bool {
 		if isTotal(f.text) || f.blank() && strings.TrimLeftFunc(record, isBlank) == "" {
 			return false
 		}
+	}
+	if d.repeats.mayMatch(record, d.delimiter) {
+		return false
 	}
 	if hasEmpty && record[skipSpaces(record, 0)] == '"' && len(d.o.CSV.Null) == 0 && !d.noted[emptyNote] {
 		_, err := d.split()

@@ -21,7 +21,8 @@ type CSVOptions struct {
 	FirstYear   int      // of the hundred years that two digits stand for; 0 means that years need four digits
 	PadRows     bool     // a row may lack its last fields, which are then NULL
 	Trim        bool     // drop the spaces around text without quotes
-	// Verbatim takes the file as it is: it keeps the guards of formulas, rows without values and a row of totals.
+	// Verbatim takes the file as it is: it keeps the guards of formulas, rows without values, rows that repeat the
+	// header, and a row of totals.
 	Verbatim bool
 }
 
@@ -35,6 +36,8 @@ type csvDecoder struct {
 	header []string
 	index  int // number of leading columns that nameIndex has named
 	trim   bool
+
+	repeats *repeatFinder
 
 	readAgain  func(use func(*csvDecoder) error) error // reads the source from its start; nil for a pipe
 	dateOrders func() map[spelling]*dateEvidence       // see prepareDateOrders
@@ -62,7 +65,7 @@ func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder
 	return &csvDecoder{
 		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, reading: r, name: name, o: o,
 		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder, firstYear: o.CSV.FirstYear},
-		trim:   o.CSV.Trim, noted: map[string]bool{},
+		trim:   o.CSV.Trim, repeats: &repeatFinder{}, noted: map[string]bool{},
 	}
 }
 
@@ -87,7 +90,7 @@ func (d *csvDecoder) decoderOf(b *block) *csvDecoder {
 	}
 	return &csvDecoder{
 		splitter: s, name: d.name, o: d.o, values: d.values, header: d.header, trim: d.trim, lastTotal: -1,
-		dateOrders: d.dateOrders, noted: map[string]bool{},
+		repeats: d.repeats, dateOrders: d.dateOrders, noted: map[string]bool{},
 	}
 }
 
@@ -144,6 +147,10 @@ func (d *csvDecoder) nextRow(allText bool) (bool, error) {
 		case !d.o.CSV.Verbatim:
 			d.note("has no values. Such lines are skipped; --verbatim keeps them as rows of NULLs.")
 			continue
+		}
+		if d.repeats.matches(d.fields) {
+			return false, fmt.Errorf("line %d repeats the header: give each file as a FILE of its own, "+
+				"or add --verbatim if the line is a row", d.line)
 		}
 		for d.o.CSV.PadRows && d.count < len(d.header) {
 			d.fields = append(d.fields, field{})

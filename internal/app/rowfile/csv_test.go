@@ -229,6 +229,9 @@ func FuzzCSVText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, first, second string) {
 		s := schemaOf(t, "a string, b string")
+		if newRepeatFinder([]field{{text: "a"}, {text: "b"}}, ',').matches([]field{{text: first}, {text: second}}) {
+			return
+		}
 		line, _ := json.Marshal(map[string]string{"a": first, "b": second})
 		want := written(t, JSONL, s, string(line), WriteOptions{})
 		text := written(t, CSV, s, want, WriteOptions{})

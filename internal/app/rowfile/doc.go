@@ -19,7 +19,8 @@
 //  1. A value is read exactly or refused. Text that has two readings, such as 01/02/2026, needs an option,
 //     unless a date of the same spelling, column and file has only one. A type that was inferred changes no value.
 //  2. Input that was cut off is an error, wherever its format shows the cut.
-//  3. Rows that were written in any format but Table are read back equal. NULL and the empty string stay apart.
+//  3. Rows that were written in any format but Table are read back equal, unless a row of CSV repeats the header.
+//     NULL and the empty string stay apart.
 //  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.
 //  5. Memory depends on the size of a batch, and not on the size of the input.
 //  6. Rows, types, notes and errors don't depend on where blocks end, or on the number of goroutines.

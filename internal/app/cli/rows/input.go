@@ -60,7 +60,7 @@ func (in *rowInput) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&in.CSV.PadRows, "pad-rows", false, "CSV: a row may lack its last fields, which are then NULL")
 	flags.BoolVar(&in.CSV.Trim, "trim", false, "CSV: drop the spaces around text that has no quotes")
 	flags.BoolVar(&in.CSV.Verbatim, "verbatim", false,
-		"CSV: keep apostrophes before formulas, lines without values, and a last row of totals")
+		"CSV: keep apostrophes before formulas, lines without values, repeated headers, and a last row of totals")
 }
 
 // check completes the options from the flags.
