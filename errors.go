@@ -32,6 +32,8 @@ var (
 	ErrTransaction = conflict.ErrTransaction
 	// ErrAppendOnly means that the call would change or delete rows of a table with delta.appendOnly.
 	ErrAppendOnly = change.ErrAppendOnly
+	// ErrEmptyStream means that an overwrite would delete rows and write none. If that is intended, set AllowEmpty.
+	ErrEmptyStream = change.ErrEmptyStream
 	// ErrKeyType means that a column has a type that keys can't have.
 	ErrKeyType = change.ErrKeyType
 	// ErrPauseLapsed means that the work of [Table.Pause] has run, but that writers may have committed meanwhile.

@@ -115,7 +115,7 @@ func (tx *Tx) UpdateExpr(ctx context.Context, where string, set Assignments, arg
 // After a conflict, the function is called again. If that call has scanned or counted rows through tx by the end of the
 // stream, the overwrite replaces the rows that the call sees. Otherwise the error matches [ErrConflict] in these cases:
 //
-//   - Since the first call, others have changed rows that the overwrite replaces, and no Confirm accepts that.
+//   - Since the first call, others have changed rows that the overwrite replaces, and ReplaceConcurrent isn't set.
 //   - Since the first call, others have renamed or dropped a column or field.
 //   - The stream had rows in an earlier call, and has none now.
 func (tx *Tx) Overwrite(

@@ -25,8 +25,8 @@ import (
 )
 
 // Overwrite replaces rows of a table by those of a stream, in one commit. It reads the stream once. After a conflict,
-// it only looks for the rows to delete again. It fails if others have changed these rows since the call began, or
-// have renamed or dropped a column.
+// it only looks for the rows to delete again. By default, it fails if others have changed these rows since the call
+// began, or if it would delete rows and write none. It always fails if others have renamed or dropped a column.
 func Overwrite(
 	ctx context.Context, t Target, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (result Result, err error) {
@@ -72,7 +72,12 @@ func Overwrite(
 		if err != nil {
 			return Work{}, err
 		}
-		work.confirm = func(r Result, files []File) error { return w.confirm(ctx, x, r, files) }
+		work.confirm = func(r Result, files []File) error {
+			if w.refusal = w.confirm(ctx, x, r, files); w.refusal != nil {
+				return errNotConfirmed
+			}
+			return nil
+		}
 		return work, x.poll(ctx) // the stream may have taken hours
 	}
 	x.once = true // rows that an old definition refuses can't be read again
@@ -88,35 +93,48 @@ type overwrite struct {
 	// checked is the newest version in which the old rows are known to be the same as when the call began. A
 	// transaction checks its reads when it commits, so there it is nil unless the run is a blind rerun.
 	checked *conflict.Transaction
-	// refusal is the error of o.Confirm, or the conflict with other writers. No new attempt can help, even if it is a
-	// conflict or an unknown outcome in another table.
+	// refusal is the error of confirm. No new attempt can help, even if it is a conflict or an unknown outcome in
+	// another table.
 	refusal error
 }
 
 // errNotConfirmed stands for the refusal until Overwrite returns.
 var errNotConfirmed = errors.New("the overwrite was not confirmed")
 
-// ErrNobodyAsked is for a Confirm that has no objection, but has shown the counts to nobody. The overwrite then goes on
-// as it would without Confirm.
-var ErrNobodyAsked = errors.New("nobody has confirmed the overwrite")
-
-// confirm decides whether an attempt may commit.
+// confirm decides whether an attempt may commit. The caller's Confirm comes last, because it may ask a person.
 func (w *overwrite) confirm(ctx context.Context, x *execution, r Result, files []File) error {
-	w.refusal = ErrNobodyAsked
-	if w.o.Confirm != nil {
-		w.refusal = w.o.Confirm(r)
+	if err := CheckEmptyStream(w.o, r); err != nil {
+		return err
 	}
-	if w.refusal == ErrNobodyAsked {
-		w.refusal = nil
-		if w.checked != nil {
-			w.refusal = x.checkSameRows(ctx, w.checked, x.work.Reads[0], files)
-			w.checked = x.view.Txn // so a later attempt compares only what is new
+	if w.checked != nil && !w.o.ReplaceConcurrent {
+		if err := x.checkSameRows(ctx, w.checked, x.work.Reads[0], files); err != nil {
+			return err
 		}
+		w.checked = x.view.Txn // so a later attempt compares only what is new
 	}
-	if w.refusal != nil {
-		return errNotConfirmed
+	if w.o.Confirm == nil {
+		return nil
 	}
-	return nil
+	return w.o.Confirm(r)
+}
+
+// ErrEmptyStream matches the error of an overwrite that would delete rows and write none.
+var ErrEmptyStream = errors.New("the stream has no rows")
+
+// CheckEmptyStream refuses an overwrite that would delete rows and write none, unless its options allow that. A failed
+// export often has only a header, and a source that has been read before has nothing left.
+func CheckEmptyStream(o OverwriteOptions, planned Result) error {
+	if planned.RowsInserted > 0 || planned.RowsDeleted == 0 || o.AllowEmpty {
+		return nil
+	}
+	rows := fmt.Sprint(planned.RowsDeleted, " rows")
+	if planned.RowsDeleted == 1 {
+		rows = "1 row"
+	}
+	if o.Where != "" {
+		rows += " where " + shortened(o.Where)
+	}
+	return fmt.Errorf("%w: to delete %s and write none, set AllowEmpty", ErrEmptyStream, rows)
 }
 
 // check parses the predicate, and refuses what it can before the stream is read.

@@ -117,8 +117,8 @@ func TestOverwriteFailsExactlyIfItsRowsHaveChanged(t *testing.T) {
 		default:
 			replaced = func(row) bool { return true }
 		}
-		confirms := rapid.IntRange(0, 5).Draw(r, "confirms") == 5
-		if confirms {
+		o.ReplaceConcurrent = rapid.IntRange(0, 5).Draw(r, "replaces concurrent") == 5
+		if rapid.Bool().Draw(r, "confirms") {
 			o.Confirm = func(deltaskip.ChangeResult) error { return nil }
 		}
 		route := rapid.SampledFrom(slices.Sorted(maps.Keys(overwriteRoutes))).Draw(r, "route")
@@ -153,10 +153,10 @@ func TestOverwriteFailsExactlyIfItsRowsHaveChanged(t *testing.T) {
 		err := overwriteRoutes[route](t, table, o, func(yield func(arrow.RecordBatch, error) bool) {
 			streamOf(t, batchOf(row{100, 1, 0}), playInStream)(yield)
 		})
-		if !confirms && !slices.Equal(began, streamed) && slices.Equal(began, inScope()) {
+		if !o.ReplaceConcurrent && !slices.Equal(began, streamed) && slices.Equal(began, inScope()) {
 			return // the rival has undone its change, so both outcomes are right
 		}
-		mustFail := !confirms && !slices.Equal(began, inScope())
+		mustFail := !o.ReplaceConcurrent && !slices.Equal(began, inScope())
 		if other.table.Head().Version > version {
 			seen[mustFail]++
 		}
@@ -345,7 +345,7 @@ func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
 		return err
 	}
 	clear1 := func(tx *deltaskip.Tx) error { // it conflicts with the rival, and shows the function no row
-		_, err := tx.Overwrite(ctx, options{Where: "k = 1", Confirm: accept}, streamOf(t))
+		_, err := tx.Overwrite(ctx, options{Where: "k = 1", AllowEmpty: true, ReplaceConcurrent: true}, streamOf(t))
 		return err
 	}
 	clearAndAppend := func(tx *deltaskip.Tx) error {
@@ -358,7 +358,7 @@ func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
 			return err
 		}
 	}
-	const changed, exhausted = "have changed rows", "no longer has rows"
+	const changed, exhausted, empty = "have changed rows", "no longer has rows", "set AllowEmpty"
 	for _, ownVersion := range []bool{false, true} {
 		for name, c := range map[string]struct {
 			before  func(*deltaskip.Tx) error
@@ -368,11 +368,15 @@ func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
 		}{
 			"blind":                    {refusal: changed},
 			"only the first run reads": {before: countOnce(), refusal: changed},
-			"confirmed":                {o: options{Confirm: accept}},
+			"confirmed":                {o: options{Confirm: accept}, refusal: changed},
+			"replacing others' rows":   {o: options{ReplaceConcurrent: true}},
 			"after a count":            {before: count},
 			"after its own writes":     {before: clearAndAppend, o: options{Where: "k = 2"}},
 			"exhausted":                {oneShot: true, refusal: exhausted},
-			"exhausted, and confirmed": {o: options{Confirm: accept}, oneShot: true, refusal: exhausted},
+			"exhausted, after a count": {before: count, oneShot: true, refusal: empty},
+			"exhausted, with both options": {
+				o: options{AllowEmpty: true, ReplaceConcurrent: true}, oneShot: true, refusal: exhausted,
+			},
 			"exhausted, by partitions": {
 				before: clear1, o: options{Partitions: true}, oneShot: true, refusal: exhausted,
 			},
@@ -398,7 +402,11 @@ func TestRerunOverwritesOnlyWhatItMay(t *testing.T) {
 				}
 				return err
 			})
-			refused := errors.Is(err, deltaskip.ErrConflict) && strings.Contains(err.Error(), c.refusal)
+			kind := deltaskip.ErrConflict
+			if c.refusal == empty {
+				kind = deltaskip.ErrEmptyStream
+			}
+			refused := errors.Is(err, kind) && strings.Contains(err.Error(), c.refusal)
 			if runs != 2 || c.refusal == "" && err != nil || c.refusal != "" && !refused {
 				t.Errorf("%s: %d runs, %v", name, runs, err)
 			}
@@ -424,7 +432,7 @@ func TestRerunMayOverwriteInAnotherOrder(t *testing.T) {
 	runs := 0
 	_, err := table.Transact(ctx, func(tx *deltaskip.Tx) error {
 		for _, k := range orders[runs%2] {
-			o := deltaskip.OverwriteOptions{Where: fmt.Sprint("k = ", k)}
+			o := deltaskip.OverwriteOptions{Where: fmt.Sprint("k = ", k), AllowEmpty: true}
 			if _, err := tx.Overwrite(ctx, o, streamOf(t, batchOf(fresh[k]...), func() {})); err != nil {
 				return err
 			}

@@ -132,19 +132,6 @@ func TestOverwriteReplacesWhatItIsTold(t *testing.T) {
 	}
 }
 
-func TestOverwriteOfNoRows(t *testing.T) {
-	store := &storetest.Mem{}
-	table := create(t, store, definition.Options{PartitionBy: []string{"k"}})
-	appendRows(t, table, row{1, 1, 1})
-	for i, want := range [][]row{{{1, 1, 1}}, nil} {
-		result, err := table.Overwrite(t.Context(), deltaskip.OverwriteOptions{Partitions: i == 0}, streamOf(t))
-		if err != nil || result.Version != int64(1+i) {
-			t.Fatalf("%+v, %v", result, err)
-		}
-		wantRows(t, store, table, want...)
-	}
-}
-
 func TestPartitionsOfEveryTypeAreTold(t *testing.T) {
 	for _, c := range []struct {
 		typ            arrow.DataType
@@ -246,12 +233,13 @@ func TestOverwriteReplacesRowsThatArriveMeanwhile(t *testing.T) {
 	d := with(ways["rewriting"], "delta.enableChangeDataFeed", "true")
 	table, other := create(t, store, d), create(t, store, d)
 	var confirmed []int64
-	o := deltaskip.OverwriteOptions{Where: "k = 1", Confirm: func(r deltaskip.ChangeResult) error {
+	o := deltaskip.OverwriteOptions{Where: "k = 1", ReplaceConcurrent: true}
+	o.Confirm = func(r deltaskip.ChangeResult) error {
 		if confirmed = append(confirmed, r.RowsDeleted); len(confirmed) == 1 {
 			appendRows(t, other, row{2, 1, 2}, row{3, 2, 3})
 		}
 		return nil
-	}}
+	}
 	result, err := table.Overwrite(t.Context(), o,
 		streamOf(t, batchOf(row{7, 1, 7}), func() { appendRows(t, other, row{1, 1, 1}) }))
 	if err != nil || result.Attempts != 2 || !slices.Equal(confirmed, []int64{1, 2}) {

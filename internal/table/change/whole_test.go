@@ -21,7 +21,7 @@ func TestOnlyDeletesAdviseToGiveUpADamagedFile(t *testing.T) {
 			return table.Update(ctx, where, plus(1))
 		},
 		"overwrite": func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
-			return table.Overwrite(ctx, deltaskip.OverwriteOptions{Where: where}, streamOf(t))
+			return table.Overwrite(ctx, deltaskip.OverwriteOptions{Where: where, AllowEmpty: true}, streamOf(t))
 		},
 	}
 	for _, c := range []struct {

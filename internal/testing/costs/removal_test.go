@@ -353,7 +353,7 @@ func TestMemoryOfRemovals(t *testing.T) {
 		if n := must(tryDeletion(t, table, measure)); n != files {
 			t.Errorf("the dry run saw %d of %d files", n, files)
 		}
-		o := deltaskip.OverwriteOptions{Confirm: func(deltaskip.ChangeResult) error {
+		o := deltaskip.OverwriteOptions{AllowEmpty: true, Confirm: func(deltaskip.ChangeResult) error {
 			overwrite = heap.Live() - before
 			return errMeasured
 		}}

@@ -81,10 +81,7 @@ var routes = []struct {
 	{"delete", func(c call) (result, error) { return c.table.Delete(c.ctx, c.where) }},
 	{"update", func(c call) (result, error) { return c.table.Update(c.ctx, c.where, setMark) }},
 	{"upsert", func(c call) (result, error) { return deltaskip.UpsertRows(c.ctx, c.table, c.rows, "ID") }},
-	{"overwrite", func(c call) (result, error) {
-		acceptAll := func(result) error { return nil } // so it goes on after a conflict, as the other routes do
-		return c.table.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where, Confirm: acceptAll}, noRows)
-	}},
+	{"overwrite", func(c call) (result, error) { return c.table.Overwrite(c.ctx, likeADelete(c.where), noRows) }},
 	{"delete in a transaction", func(c call) (result, error) {
 		return c.transact(func(tx *deltaskip.Tx) (result, error) { return tx.Delete(c.ctx, c.where) })
 	}},
@@ -98,8 +95,7 @@ var routes = []struct {
 	}},
 	{"overwrite in a transaction", func(c call) (result, error) {
 		return c.transact(func(tx *deltaskip.Tx) (result, error) {
-			acceptAll := func(result) error { return nil }
-			return tx.Overwrite(c.ctx, deltaskip.OverwriteOptions{Where: c.where, Confirm: acceptAll}, noRows)
+			return tx.Overwrite(c.ctx, likeADelete(c.where), noRows)
 		})
 	}},
 	{"compact, then delete", func(c call) (result, error) {
@@ -221,4 +217,9 @@ func checkCounts(t *testing.T, table *deltaskip.Table, victim *deltaskip.Add) {
 	if logged != read {
 		t.Errorf("the table has %d rows, and its log says %d", read, logged)
 	}
+}
+
+// likeADelete returns the options of an overwrite without rows. It goes on after a conflict, as the other routes do.
+func likeADelete(where string) deltaskip.OverwriteOptions {
+	return deltaskip.OverwriteOptions{Where: where, AllowEmpty: true, ReplaceConcurrent: true}
 }

@@ -163,7 +163,7 @@ var waitingCalls = map[string]func(context.Context, *waitingService) error{
 	},
 	"Overwrite": func(ctx context.Context, s *waitingService) error {
 		noRows := func(func(arrow.RecordBatch, error) bool) {}
-		return failureOf(s.table.Overwrite(ctx, deltaskip.OverwriteOptions{}, noRows))
+		return failureOf(s.table.Overwrite(ctx, deltaskip.OverwriteOptions{AllowEmpty: true}, noRows))
 	},
 	"Transact": func(ctx context.Context, s *waitingService) error {
 		deleteOne := func(tx *deltaskip.Tx) error { return failureOf(tx.Delete(ctx, "ID = 1")) }

@@ -212,8 +212,8 @@ func (d ledgerDice) deleting() ledgerStep {
 		s.direct = nil
 		s.run = func(ctx context.Context, tx *deltaskip.Tx, _ int64) (int64, error) {
 			none := records.Batches([]ledgerRow{}, nil)
-			acceptAll := func(deltaskip.ChangeResult) error { return nil } // like a delete, it takes others' rows
-			result, err := tx.Overwrite(ctx, deltaskip.OverwriteOptions{Where: sql, Confirm: acceptAll}, none)
+			likeADelete := deltaskip.OverwriteOptions{Where: sql, AllowEmpty: true, ReplaceConcurrent: true}
+			result, err := tx.Overwrite(ctx, likeADelete, none)
 			return digestOfCounts(result), err
 		}
 	}

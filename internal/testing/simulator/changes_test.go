@@ -316,7 +316,7 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 		case what > 15:
 			o := p.overwriting()
 			t.kind, t.does = "overwrite", o.does
-			o.o.Confirm = acceptAll // the model lets it replace the rows that the table has at its commit
+			o.o.ReplaceConcurrent = true // the model lets it replace the rows that the table has at its commit
 			result, err = w.table.Overwrite(ctx, o.o, o.stream)
 		default:
 			t.kind = "update"
@@ -329,9 +329,6 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 	}
 	return w.outcomeOf(t, id, version, err)
 }
-
-// acceptAll lets an overwrite replace the rows of other writers.
-func acceptAll(deltaskip.ChangeResult) error { return nil }
 
 // compact merges files. Nothing else may change.
 func (w *writer) compact(ctx context.Context, t *work) error {

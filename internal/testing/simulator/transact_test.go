@@ -47,6 +47,7 @@ type overwriting struct {
 // overwriting draws an overwrite. Few replace all rows, so that the table keeps some.
 func (p *planner) overwriting() overwriting {
 	w := overwriting{rows: p.newRows(p.d.IntN(6)), replaces: func(*row) bool { return true }}
+	w.o.AllowEmpty = true
 	switch {
 	case p.d.once(8):
 	case p.world.partitioned && p.d.once(2):

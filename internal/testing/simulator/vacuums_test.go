@@ -166,7 +166,7 @@ func (p *depot) call(id int64) {
 		})
 		p.note("transaction", err)
 	case 5:
-		_, err := t.Overwrite(ctx, deltaskip.OverwriteOptions{Confirm: acceptAll}, p.stream(id, id+1))
+		_, err := t.Overwrite(ctx, deltaskip.OverwriteOptions{ReplaceConcurrent: true}, p.stream(id, id+1))
 		p.note("overwrite", err)
 	case 6:
 		p.ambush.Store(p.draw(2) == 0)

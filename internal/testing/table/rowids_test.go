@@ -54,7 +54,7 @@ func TestRowsKeepTheIDsThatTheyGetDuringACall(t *testing.T) {
 		"Transact":   transact(deltaskip.ChangeOptions{}),
 		"OwnVersion": transact(deltaskip.ChangeOptions{OwnVersion: true}),
 		"Overwrite": func(s stock) error {
-			return errorOf(s.Overwrite(ctx, deltaskip.OverwriteOptions{Where: "id = 0"}, nothing))
+			return errorOf(s.Overwrite(ctx, deltaskip.OverwriteOptions{Where: "id = 0", AllowEmpty: true}, nothing))
 		},
 		"ChangeType": func(s stock) error {
 			o := deltaskip.TypeOptions{Rewrite: true, Using: "v + 1"}

@@ -106,37 +106,22 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 		}
 		l.rows(ctx, "written")(yield)
 	}
-	if l.DryRun {
-		return f.try(ctx, l, cmp.Or(where, "true"))
+	o := live.OverwriteOptions{
+		Where: where, AddColumns: l.addColumns, AllowEmpty: f.allowEmpty, UserMetadata: l.userMetadata,
 	}
-	asked := false
-	done, err := l.table.Overwrite(ctx, live.OverwriteOptions{
-		Where: where, AddColumns: l.addColumns, UserMetadata: l.userMetadata,
-		Confirm: func(planned live.ChangeResult) error {
-			if err := f.checkEmpty(planned.RowsDeleted, planned.RowsInserted); err != nil {
-				return err
-			}
-			if l.Yes && isNew && planned.RowsDeleted > 0 {
-				return fmt.Errorf("another writer has created the table meanwhile, and added %s: "+
-					"to replace all rows, run the command again", base.Count(planned.RowsDeleted, "row"))
-			}
-			if l.Yes || planned.RowsDeleted == 0 {
-				return change.ErrNobodyAsked
-			}
-			if asked {
-				l.Note("Nothing was replaced yet: another writer has changed the table.")
-			}
-			asked = true
-			total, err := l.ShowRows(ctx, l.table, live.Where(where), planned.RowsDeleted)
-			if err != nil {
-				return err
-			}
-			return l.Confirm(ctx, fmt.Sprintf("Replace %d of %s with %s?",
-				planned.RowsDeleted, total, base.Count(planned.RowsInserted, "new row")))
-		},
-	}, rows)
+	if l.DryRun {
+		return l.tryOverwrite(ctx, o)
+	}
+	switch {
+	case !l.Yes:
+		o.ReplaceConcurrent = true // the user decides, and is asked again after a change
+		o.Confirm = l.askToReplace(ctx, where)
+	case isNew:
+		o.Confirm = checkStillEmpty
+	}
+	done, err := l.table.Overwrite(ctx, o, rows)
 	if err != nil {
-		return l.explain(err, l.input.Before())
+		return l.explain(withAllowEmpty(err), l.input.Before())
 	}
 	l.out.RowsInserted = done.RowsInserted
 	l.out.RowsDeleted = done.RowsDeleted
@@ -157,21 +142,52 @@ func (a *app) replacedRows(table *schema.Table, where string) (string, predicate
 	return c.Text, c.Expr, a.checkCertain(c)
 }
 
-// checkEmpty refuses to replace rows with nothing. An export that failed often leaves only a header.
-func (f *overwriteFlags) checkEmpty(deleted, inserted int64) error {
-	if inserted > 0 || deleted == 0 || f.allowEmpty {
-		return nil
+// askToReplace returns a Confirm that shows the old rows, and asks the user.
+func (l *load) askToReplace(ctx context.Context, where string) func(live.ChangeResult) error {
+	began := l.table.Head().Version
+	asked := false
+	return func(planned live.ChangeResult) error {
+		// After a commit of another writer, the old rows may be missing only because that writer has deleted them.
+		if planned.RowsDeleted == 0 && l.table.Head().Version == began {
+			return nil
+		}
+		if asked {
+			l.Note("Nothing was replaced yet: another writer has changed the table.")
+		}
+		asked = true
+		total, err := l.ShowRows(ctx, l.table, live.Where(where), planned.RowsDeleted)
+		if err != nil {
+			return err
+		}
+		return l.Confirm(ctx, fmt.Sprintf("Replace %d of %s with %s?",
+			planned.RowsDeleted, total, base.Count(planned.RowsInserted, "new row")))
 	}
-	return sourceError{errors.New(
-		"the input has no rows: to delete " + base.Count(deleted, "row") + " and write none, add --allow-empty")}
 }
 
-// try ends a dry run, after the new rows have been checked.
-func (f *overwriteFlags) try(ctx context.Context, l *load, where string) error {
+// checkStillEmpty is the Confirm for a table that didn't exist when the command began.
+func checkStillEmpty(planned live.ChangeResult) error {
+	if planned.RowsDeleted == 0 {
+		return nil
+	}
+	return fmt.Errorf("another writer has created the table meanwhile, and added %s: "+
+		"to replace all rows, run the command again", base.Count(planned.RowsDeleted, "row"))
+}
+
+// withAllowEmpty puts the command's words into the library's refusal of an empty stream.
+func withAllowEmpty(err error) error {
+	if !errors.Is(err, live.ErrEmptyStream) {
+		return err
+	}
+	words := strings.NewReplacer("the stream", "the input", "set AllowEmpty", "add --allow-empty")
+	return sourceError{errors.New(words.Replace(err.Error()))}
+}
+
+// tryOverwrite ends a dry run, after the new rows have been checked.
+func (l *load) tryOverwrite(ctx context.Context, o live.OverwriteOptions) error {
 	if l.table == nil {
 		return nil
 	}
-	planned, err := l.tryDelete(ctx, l.table, change.OwnDeletion(conflict.Read{SQL: where}))
+	planned, err := l.tryDelete(ctx, l.table, change.OwnDeletion(conflict.Read{SQL: cmp.Or(o.Where, "true")}))
 	if err == nil {
 		err = planned.refusalOfOverwrite()
 	}
@@ -180,5 +196,6 @@ func (f *overwriteFlags) try(ctx context.Context, l *load, where string) error {
 	}
 	l.out.Version = planned.Version
 	l.out.RowsDeleted = planned.RowsDeleted
-	return f.checkEmpty(planned.RowsDeleted, l.out.RowsInserted)
+	counts := live.ChangeResult{RowsDeleted: l.out.RowsDeleted, RowsInserted: l.out.RowsInserted}
+	return withAllowEmpty(change.CheckEmptyStream(o, counts))
 }
