@@ -22,12 +22,18 @@ type Text struct {
 // action per line, so an action that spans several lines does not parse.
 //
 // maxBytes limits the length of a line; 0 means 64 MiB. A longer line is a [LimitError]. All other errors
-// come from r.
+// come from r, or from a second iteration: r can be read only once.
 func Texts(r io.Reader, maxBytes int) iter.Seq2[Text, error] {
 	if maxBytes <= 0 {
 		maxBytes = defaultMaxBytes
 	}
+	begun := false
 	return func(yield func(Text, error) bool) {
+		if begun {
+			yield(Text{}, errReadAgain)
+			return
+		}
+		begun = true
 		lines := bufio.NewReaderSize(r, 64<<10)
 		var long []byte // a line that doesn't fit the buffer of the reader
 		for n := 1; ; n++ {
@@ -59,6 +65,8 @@ func Texts(r io.Reader, maxBytes int) iter.Seq2[Text, error] {
 	}
 }
 
+var errReadAgain = errors.New("the actions have been read before: open the file again, and make a new iterator")
+
 // CheckLength returns a [LimitError] if a line is longer than maxBytes; 0 means 64 MiB.
 func CheckLength(line []byte, maxBytes int) error {
 	if maxBytes <= 0 {
@@ -71,10 +79,11 @@ func CheckLength(line []byte, maxBytes int) error {
 }
 
 // All reads all actions of a file, using [Texts] and [Parse]. It skips objects without an action. Iteration stops at
-// the first error.
+// the first error. A second iteration fails.
 func All(r io.Reader, maxBytes int) iter.Seq2[Action, error] {
+	texts := Texts(r, maxBytes)
 	return func(yield func(Action, error) bool) {
-		for text, err := range Texts(r, maxBytes) {
+		for text, err := range texts {
 			var a Action
 			if err == nil {
 				a, err = text.Parse()

@@ -1,7 +1,9 @@
 package scan
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"sync/atomic"
@@ -86,8 +88,12 @@ func (r *Reader) Version() int64 { return r.run.version.Number }
 func (r *Reader) Stats() Stats { return r.run.count(func(*Stats) {}) }
 
 // Next moves on to the next batch, which has at least one row. It returns false at the end and after an error: see Err.
+// Calling it on a released reader is an error.
 func (r *Reader) Next() bool {
 	r.drop()
+	if r.refs.Load() <= 0 { // a rerun of the caller's loop must not take this for a result without rows
+		r.err = cmp.Or(r.err, errReleased)
+	}
 	if r.ended {
 		return false
 	}
@@ -104,6 +110,8 @@ func (r *Reader) Next() bool {
 	}
 	return true
 }
+
+var errReleased = errors.New("the reader has been released: to read its rows again, open a new one")
 
 // RecordBatch returns the current batch. It is valid until the next call of Next; call its Retain to keep it.
 func (r *Reader) RecordBatch() arrow.RecordBatch { return r.batch }
