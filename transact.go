@@ -36,7 +36,8 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 //
 // If f returns an error, nothing is written, and TransactWith returns that error. But if the table has the numbered
 // batch among o.Actions, the error matches [ErrAlreadyCommitted], even if f fails. Other errors are those of
-// [Table.DeleteWith]. The counts of rows in the result are the sums over all writes.
+// [Table.DeleteWith]. The counts of deleted, replaced, inserted and updated rows in the result are the sums over all
+// writes. RowsCopied and the counts of changed files are those of the commit.
 func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (_ ChangeResult, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)

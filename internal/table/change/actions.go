@@ -95,6 +95,9 @@ func (x *execution) describe(txn *conflict.Transaction) *action.CommitInfo {
 	if x.work.allMetrics != nil {
 		metrics = x.work.allMetrics(metrics, &x.result)
 	}
+	if x.work.outputRows != nil {
+		metrics["numOutputRows"] = *x.work.outputRows
+	}
 	if operation.ChangesRows(x.given()) { // readers of change data skip a MERGE whose counts are 0
 		maps.DeleteFunc(metrics, func(name string, _ int64) bool { return strings.HasPrefix(name, "numTargetRows") })
 	}

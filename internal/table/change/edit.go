@@ -37,6 +37,7 @@ type fileEdit struct {
 
 	copies     []*action.Add // files with the other rows, if the file is rewritten
 	copiedRows int64
+	patched    bool    // copies also has the rows of an update, in the places of the old ones
 	postponed  bool    // the file is rewritten after the search: see place.go
 	placed     []int32 // the steps whose rows are in copies
 
@@ -187,6 +188,7 @@ func (x *execution) patchUpdated(
 		patch.Rows = append(patch.Rows, rows.RecordBatch)
 	}
 	if patched, err = w.Patch(source, f.Add, patch); patched {
+		e.patched = true
 		releaseRows(replacements.rows)
 		replacements.rows, replacements.bytes = nil, 0
 	}

@@ -51,6 +51,7 @@ func (s *Sandbox) commit(ctx context.Context) error {
 	if err := x.writeChangeData(ctx, nil); err != nil {
 		return err
 	}
+	s.countNewFiles()
 	var err error
 	own := slices.Concat(s.fileActions(), cdcActions(s.changeFiles), cdcActions(x.changeData), s.others)
 	if txn.Actions, err = x.withGiven(own); err != nil {

@@ -41,6 +41,8 @@ type Sandbox struct {
 	newFiles *fileindex.Pending // the new files that are still needed; nil until there is one
 	searched map[string]bool    // the paths of the new files that were selected since the last change began
 
+	copies map[string]copiedFile // by path of each new file that has copies of the version's rows
+
 	hasNewRows   map[string]bool // by path of each new file: false if it has copies of the version's rows
 	changedTwice bool            // some change deleted or replaced a row that an earlier one wrote
 	deleted      []feedSource    // the rows of the version that are deleted or replaced
@@ -55,6 +57,7 @@ func newSandbox(x *execution) *Sandbox {
 		txn: txn, x: x, readFiles: []conflict.ReadFile{},
 		written: map[string]*action.Add{}, isRead: map[any]bool{}, hasNewRows: map[string]bool{},
 		removed: map[string]*action.Remove{}, added: map[string]*action.Add{}, searched: map[string]bool{},
+		copies: map[string]copiedFile{},
 	}
 }
 
@@ -166,7 +169,7 @@ func (s *Sandbox) absorb(change *execution, files []File) error {
 	s.x.vectorFiles = append(s.x.vectorFiles, change.vectorFiles...)
 	sum, r := &s.x.result, &change.result
 	addRows(sum, *r)
-	sum.RowsCopied += r.RowsCopied
+	sum.RowsCopied += r.RowsCopied // it decides on change data. The commit then counts the copies that are left
 	sum.FilesSearched += r.FilesSearched
 	return nil
 }
@@ -194,8 +197,8 @@ func (s *Sandbox) noteChangeData(change *execution, files []File) {
 		for _, a := range e.copies {
 			s.hasNewRows[a.Path] = s.hasNewRows[f.Path]
 		}
-		if e.outcome == fileRewritten && s.written[f.Path] == nil {
-			s.x.result.FilesRewritten++
+		if e.outcome == fileRewritten && !s.hasNewRows[f.Path] {
+			s.noteCopies(f, e)
 		}
 	}
 	s.deleted = append(s.deleted, sources...)

@@ -49,6 +49,8 @@ type Work struct {
 	loaded insertedFiles
 	// allMetrics returns the operationMetrics, given those of a DELETE; nil means that Metrics adds to these.
 	allMetrics func(usual map[string]int64, r *Result) map[string]int64
+	// outputRows is the metric numOutputRows; nil means that it follows from the result.
+	outputRows *int64
 	// confirm may refuse the commit of an attempt; nil means that nothing does. files are those of the reads.
 	confirm func(r Result, files []File) error
 	// settle is called in each attempt between Find and Rest.
