@@ -24,8 +24,8 @@ const (
 )
 
 // UnusedFiles finds the files in the table's directory that no version needs any more. Delete them with
-// [maintenance.Unused.Delete]. Unlike VACUUM, it spares files that people made. It also spares the files that calls of
-// this table are reading or writing, and those of commits whose outcome is unknown.
+// [maintenance.Unused.Delete]. Unlike VACUUM, it spares files that may belong to something else, such as exports. It
+// also spares the files that calls of this table are reading or writing, and those of commits whose outcome is unknown.
 func (t *Table) UnusedFiles(ctx context.Context) (_ *maintenance.Unused, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)

@@ -142,7 +142,6 @@ func (s *Sink) deleteUnusedFiles(ctx context.Context, table *deltaskip.Table) er
 	if err != nil {
 		return err
 	}
-	unused.SpareForeign()
 	s.config.Logger.Info("deleting unused files", "files", len(unused.Files), "bytes", unused.Bytes)
 	_, _, err = unused.Delete(ctx)
 	return err

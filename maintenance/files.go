@@ -63,8 +63,8 @@ type Unused struct {
 	Files   []logstore.Entry // by name
 	Bytes   int64            // of all files
 
-	// Foreign has the names of those Files that another engine has written and never committed, as far as their names
-	// show. They could also be copies of another table's files. See [Unused.SpareForeign].
+	// Foreign has the names of the unused files that another engine may have written and never committed. They could
+	// also be exports, or copies of another table's files. So they are among Files only after [Unused.IncludeForeign].
 	Foreign []string
 	// Kept has the unused files that people may have made, by name. No commit in the log has removed them, and no Delta
 	// writer would choose their names or folders. VACUUM deletes them, but they are not among Files.
@@ -78,13 +78,14 @@ type Unused struct {
 	Findings
 
 	garbage    *garbage
+	spared     []logstore.Entry // the Foreign files that aren't among Files
 	partitions directories
 	unlisted   error // why the walk left out a folder
 }
 
 // FindUnused finds the files that a vacuum deletes: those of commits that failed, those that crashed writers left
-// behind, and those that were removed from the table. It deletes nothing. Unlike VACUUM, it spares files that people
-// made: see [Unused].Kept.
+// behind, and those that were removed from the table. It deletes nothing. Unlike VACUUM, it lists only the files that
+// provably belong to the table. [Unused].Foreign and [Unused].Kept have the others.
 //
 // Files stay for as long as delta.deletedFileRetentionDuration says (a week if it isn't set, and never less than an
 // hour). This counts from the time when a file was removed from the table, or written, whichever is later. Within that
@@ -134,6 +135,8 @@ func findUnused(ctx context.Context, log *deltalog.Log, o FilesOptions) (_ *Unus
 		return nil, err
 	}
 	u.sparePeoplesFiles()
+	u.SpareForeign()
+	u.Foreign = namesOf(u.spared)
 	return u, nil
 }
 
@@ -188,7 +191,7 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 		}
 	}
 	maps.DeleteFunc(u.partitions, func(dir string, _ bool) bool { return g.folder.isInOtherTable(dir) })
-	slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(u.Files, byName)
 	u.spare(func(e logstore.Entry) bool {
 		uncommitted := g.caller.mayBeWriting(e) && !g.removed.has(e.Name)
 		return uncommitted || g.needed.has(e.Name) || g.folder.isInOtherTable(e.Name)
@@ -224,18 +227,30 @@ func mayBeChangeData(e logstore.Entry) bool {
 func (u *Unused) spare(chosen func(logstore.Entry) bool) {
 	u.Files = slices.DeleteFunc(u.Files, chosen)
 	u.Bytes = sizeOf(u.Files)
-	u.Foreign = make([]string, 0, len(u.Files)) // the caller may still have the old list
-	for _, e := range u.Files {
-		if !u.garbage.isOwn(e) {
-			u.Foreign = append(u.Foreign, e.Name)
-		}
-	}
 }
 
-// SpareForeign takes the Foreign files off the list. Only those that provably belong to the table remain.
-func (u *Unused) SpareForeign() {
-	u.spare(func(e logstore.Entry) bool { return !u.garbage.isOwn(e) })
+// IncludeForeign adds the Foreign files to the list. Call it only if the table's folder has no exports or copies,
+// because Delete then takes them for good.
+func (u *Unused) IncludeForeign() {
+	u.Files = slices.Concat(u.Files, u.spared)
+	u.spared = nil
+	slices.SortFunc(u.Files, byName)
+	u.Bytes = sizeOf(u.Files)
 }
+
+// SpareForeign leaves only the files on the list that provably belong to the table. That is the default, so it only
+// undoes [Unused.IncludeForeign].
+func (u *Unused) SpareForeign() {
+	u.spare(func(e logstore.Entry) bool {
+		isForeign := !u.garbage.isOwn(e)
+		if isForeign {
+			u.spared = append(u.spared, e)
+		}
+		return isForeign
+	})
+}
+
+func byName(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) }
 
 // Delete deletes the files, except for those that have been committed since they were found, are about to be, or are
 // being read. It returns how many it has deleted, and their size. After an error, find the files again.

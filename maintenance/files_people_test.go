@@ -16,9 +16,10 @@ func namesOf(files []logstore.Entry) (names []string) {
 	return names
 }
 
-// vacuum runs a vacuum with the default options.
+// vacuum runs a vacuum that also takes the foreign files.
 func (t *testTable) vacuum(test *testing.T) *maintenance.Unused {
 	u := must(maintenance.FindUnused(test.Context(), t.log, maintenance.FilesOptions{Now: t.now}))
+	u.IncludeForeign()
 	if _, _, err := u.Delete(test.Context()); err != nil {
 		test.Fatal(err)
 	}
@@ -60,6 +61,42 @@ func TestVacuumTakesOrphansAndSparesPeoplesFiles(t *testing.T) {
 	}
 	table.expect(true, peoples...)
 	table.expect(false, orphans...)
+}
+
+// Invariant 6.
+func TestVacuumTakesForeignFilesOnlyOnRequest(t *testing.T) {
+	const ofSpark = "part-00000-0f8fad5b-d9cb-469f-a165-70867728950e-c000.snappy.parquet"
+	foreign := []string{ofSpark, "snapshot=2026-01/" + ofSpark}
+	include, spare := (*maintenance.Unused).IncludeForeign, (*maintenance.Unused).SpareForeign
+	for name, tt := range map[string]struct {
+		calls []func(*maintenance.Unused)
+		stay  bool
+	}{
+		"default":        {nil, true},
+		"included":       {[]func(*maintenance.Unused){include}, false},
+		"included twice": {[]func(*maintenance.Unused){include, include}, false},
+		"spared again":   {[]func(*maintenance.Unused){include, spare}, true},
+		"included again": {[]func(*maintenance.Unused){spare, include, spare, include}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			table := newTable(t, nil)
+			own := filename.New("t", "", 0)
+			for _, name := range append(foreign, own) {
+				table.put(name)
+			}
+			table.expireAll()
+			u := must(maintenance.FindUnused(t.Context(), table.log, maintenance.FilesOptions{Now: table.now}))
+			for _, call := range tt.calls {
+				call(u)
+			}
+			files, bytes, err := u.Delete(t.Context())
+			if err != nil || files != int64(len(u.Files)) || bytes != u.Bytes || !slices.Equal(u.Foreign, foreign) {
+				t.Errorf("deleted %d files and %d bytes of %+v: %v", files, bytes, u, err)
+			}
+			table.expect(tt.stay, foreign...)
+			table.expect(false, own)
+		})
+	}
 }
 
 func TestVacuumSparesAShortFolderUnlessWritersChooseSuchNames(t *testing.T) {

@@ -23,6 +23,7 @@ func findWhateverTheName(
 ) (*maintenance.Unused, error) {
 	u, err := maintenance.FindUnused(ctx, log, o)
 	if err == nil {
+		u.IncludeForeign()
 		u.Files = append(u.Files, u.Kept...)
 		slices.SortFunc(u.Files, func(a, b logstore.Entry) int { return cmp.Compare(a.Name, b.Name) })
 	}

@@ -57,8 +57,8 @@ var errOutdated = errors.New("the table has changed since the files were found: 
 // These rules ignore the case of names.
 //
 // A remove proves nothing by itself. The data file may have stayed with another deletion vector, a file of vectors
-// serves many data files, and a restore adds old files again. A vacuum that nobody has asked for also needs proof that
-// the file is the table's own: see [garbage.isOwn].
+// serves many data files, and a restore adds old files again. By default, a vacuum also needs proof that the file is
+// the table's own: see [garbage.isOwn].
 type garbage struct {
 	log    *deltalog.Log // uncached
 	store  logstore.Store

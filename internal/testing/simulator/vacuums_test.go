@@ -204,7 +204,6 @@ func (p *depot) restore(t *deltaskip.Table) {
 func (p *depot) vacuum(t *deltaskip.Table) {
 	unused, err := t.UnusedFiles(p.ctx)
 	if err == nil {
-		unused.SpareForeign()
 		p.dawdle() // a person is asked
 		_, _, err = unused.Delete(p.ctx)
 	}

@@ -91,10 +91,10 @@ func (a *app) clean(ctx context.Context, log *deltalog.Log, f cleanFlags) (out *
 			return nil, err
 		}
 		a.Warn(unused.Warning)
-		var spared []string
-		if !f.orphans {
-			spared = unused.Foreign
-			unused.SpareForeign()
+		spared := unused.Foreign
+		if f.orphans {
+			unused.IncludeForeign()
+			spared = nil
 		}
 		out.Data = newDataAnswer(unused, spared)
 	}

@@ -37,7 +37,7 @@ type dataAnswer struct {
 	WaitUntil time.Time // when clean can delete them
 }
 
-// newDataAnswer describes unused files. spared are the names that were taken off their list.
+// newDataAnswer describes unused files. spared are the names of the foreign files that stay.
 func newDataAnswer(unused *maintenance.Unused, spared []string) dataAnswer {
 	out := dataAnswer{Files: int64(len(unused.Files)), Orphans: spared}
 	for _, e := range unused.Kept {
