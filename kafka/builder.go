@@ -151,12 +151,18 @@ func (c *Config) jsonOptions() records.JSONOptions {
 	return records.JSONOptions{
 		CheckZeros:         c.checkZeros,
 		IgnoreUnknownNulls: true,
-		Zone:               time.UTC,
+		Zone:               c.Zone,
 		EpochUnit:          c.EpochUnit,
 		TruncateTimes:      c.TruncateTimes,
 		MaxLineBytes:       maxRowBytes,
 	}
 }
+
+// withFlags puts the sink's flags in place of the remedies that package records names.
+var withFlags = strings.NewReplacer(
+	"truncate the time", "set --truncate-times",
+	"add one, or set a time zone", "set --zone to the producer's time zone, such as UTC",
+)
 
 // checkZeros decides whether a text such as "007" may become a number. It may be a code that differs from 7, and the
 // column may have numbers only because the first messages had no such code. So the user has to name the column.
@@ -280,8 +286,7 @@ func (b *builder) addValues(ctx context.Context, row []byte, x extra) error {
 		err = b.rows.Add(row)
 	}
 	if bad, ok := err.(*records.LineError); ok {
-		reason := strings.Replace(bad.Reason, "truncate the time", "set --truncate-times", 1)
-		return misfit{columnError(bad.Column, reason)}
+		return misfit{columnError(bad.Column, withFlags.Replace(bad.Reason))}
 	}
 	if added := b.rows.Len() > len(b.batch.extras); !added {
 		return misfit{cmp.Or(err, errors.New("the message is empty"))}

@@ -35,8 +35,9 @@ func TestCapturedEvents(t *testing.T) {
 		unwrapped bool
 		warning   string // what the sink has to say
 		stop      string
+		accepted  []string
 	}{
-		{file: "types", warning: "interval.handling.mode"},
+		{file: "types", warning: "accepting the loss months-as-days", accepted: []string{"months-as-days"}},
 		{file: "iso-times"},
 		{file: "large-decimals"},
 		{file: "column-with-space"},
@@ -58,6 +59,7 @@ func TestCapturedEvents(t *testing.T) {
 			if c.unwrapped {
 				r.Format = kafka.JSON
 			}
+			r.AcceptLoss = c.accepted
 			r.produce(messages...)
 			if c.stop != "" {
 				r.start().fails(kafka.ErrMisfit, c.stop)

@@ -84,9 +84,13 @@ type Config struct {
 	Properties map[string]string
 	// EpochUnit is the unit of numbers that stand for times in messages without a schema. With 0, they don't fit.
 	EpochUnit time.Duration
+	// Zone is the time zone of times without an offset, for timestamp columns and for DateFrom. With nil, they don't
+	// fit.
+	Zone *time.Location
 	// KafkaColumns adds the columns kafka_partition, kafka_offset and kafka_timestamp.
 	KafkaColumns bool
-	// DateFrom names a field, or kafka_timestamp. Its date in UTC becomes the column DateColumn.
+	// DateFrom names a field, or kafka_timestamp. Its date in UTC becomes the column DateColumn. A date, or a
+	// value of a timestamp_ntz column, keeps its own date.
 	DateFrom string
 	// DateColumn partitions a new table if DateFrom is set; "" means "date".
 	DateColumn string

@@ -42,6 +42,11 @@ func (b *builder) addFields(ctx context.Context, e *event) error {
 	if known.Fill == "" {
 		return missing[:1]
 	}
+	if f.DefaultIsLongInterval {
+		if err := b.allowMonths(ctx, e, f.Name); err != nil {
+			return err
+		}
+	}
 	if err := b.commitNow(ctx); err != nil {
 		return err
 	}

@@ -161,7 +161,7 @@ func (a *attempt) extraOf(e *event) (extra, error) {
 	if a.config.SourceColumns && e.Source != nil && e.Source.Micros == e.own.Micros {
 		x.SourceTime = new(time.UnixMicro(e.own.Micros))
 	}
-	at, err := a.config.partitionTime(e.Row, m)
+	at, err := a.partitionTime(e)
 	if err != nil {
 		return extra{}, err
 	}
@@ -175,23 +175,68 @@ func (a *attempt) extraOf(e *event) (extra, error) {
 }
 
 // partitionTime returns the time that DateFrom names. It is nil if DateFrom is not set, or if the message has no time.
-func (c *Config) partitionTime(row []byte, m *kgo.Record) (*time.Time, error) {
+func (a *attempt) partitionTime(e *event) (*time.Time, error) {
+	c := &a.config
 	switch c.DateFrom {
 	case "":
 		return nil, nil
 	case timestampColumn:
-		return timeOf(m), nil
+		return timeOf(e.message), nil
 	}
-	value := gjson.GetBytes(row, c.DateFrom)
+	value := gjson.GetBytes(e.Row, c.DateFrom)
 	if value.Type == gjson.Null {
 		return nil, nil
 	}
-	o := records.JSONOptions{Zone: time.UTC, EpochUnit: c.EpochUnit, TruncateTimes: true}
-	at, err := records.ParseTime(value.String(), o)
+	text := value.String()
+	o := records.JSONOptions{Zone: c.Zone, EpochUnit: c.EpochUnit, TruncateTimes: true}
+	if a.hasOwnDate(e, text) {
+		o.Zone = time.UTC // which moves no date
+	}
+	at, err := records.ParseTime(text, o)
+	if err != nil && isLocalTime(text) {
+		return nil, fmt.Errorf("field %s: %s", c.DateFrom, withFlags.Replace(err.Error()))
+	}
 	if err != nil || at.Year() < 0 || at.Year() > 9999 {
 		return nil, fmt.Errorf("field %s: %.40s is not a time (check --epoch-unit for numbers)", c.DateFrom, value.Raw)
 	}
 	return &at, nil
+}
+
+// isLocalTime reports whether a text that isn't an instant would be one in a zone.
+func isLocalTime(text string) bool {
+	_, err := records.ParseTime(text, records.JSONOptions{Zone: time.UTC, TruncateTimes: true})
+	return err == nil
+}
+
+// hasOwnDate reports whether the value of DateFrom stands for no instant, so that its date depends on no zone. The
+// column's type decides, or else the type that the message declares, or else the text.
+func (a *attempt) hasOwnDate(e *event, text string) bool {
+	t := timeTypeAt(a.columns, a.config.DateFrom)
+	if t == nil && e.Schema != nil {
+		t = timeTypeAt(e.Schema.Columns(), a.config.DateFrom)
+	}
+	if timestamp, ok := t.(*arrow.TimestampType); ok {
+		return timestamp.TimeZone == ""
+	}
+	return t != nil || len(text) == len(time.DateOnly)
+}
+
+// timeTypeAt returns the type of a field such as a.b, if it is a date or a timestamp. Otherwise it returns nil.
+func timeTypeAt(fields []arrow.Field, path string) arrow.DataType {
+	name, rest, isNested := strings.Cut(path, ".")
+	i := indexOf(fields, name)
+	if i < 0 {
+		return nil
+	}
+	switch t := fields[i].Type.(type) {
+	case *arrow.StructType:
+		if isNested {
+			return timeTypeAt(t.Fields(), rest)
+		}
+	case *arrow.Date32Type, *arrow.TimestampType:
+		return t
+	}
+	return nil
 }
 
 // timeOf returns the time of a message in UTC, or nil if it has none that can be used.

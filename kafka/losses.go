@@ -27,6 +27,7 @@ const (
 	severalTables   = "several-tables"
 	noSchemas       = "no-schemas"
 	roundedTimes    = "rounded-times"
+	monthsAsDays    = "months-as-days"
 	replacedNulls   = "replaced-nulls"
 	missedDeletes   = "missed-deletes"
 	staleRows       = "stale-rows"
@@ -43,7 +44,7 @@ func Losses() []string {
 	return []string{
 		lostMessages, lostTombstones, lostNotes,
 		keyDiffers, lostKey, severalTables,
-		noSchemas, roundedTimes, replacedNulls,
+		noSchemas, roundedTimes, monthsAsDays, replacedNulls,
 		missedDeletes, staleRows,
 		missingValues, erasedValues, staleValues,
 		unorderedEvents, lateEvents, skippedEvents,

@@ -300,7 +300,7 @@ func (b *builder) keyBatch(key []byte) (arrow.RecordBatch, error) {
 		return nil, err
 	}
 	if err := keys.Add(key); err != nil {
-		return nil, misfit{fmt.Errorf("the key %s: %w", key, err)}
+		return nil, misfit{fmt.Errorf("the key %s: %s", key, withFlags.Replace(err.Error()))}
 	}
 	return keys.NewBatch(), nil
 }

@@ -12,6 +12,11 @@ import (
 
 // checkSettings stops at an event that shows such a setting.
 func (b *builder) checkSettings(ctx context.Context, e *event) error {
+	if e.LongInterval != "" {
+		if err := b.allowMonths(ctx, e, e.LongInterval); err != nil {
+			return err
+		}
+	}
 	if !e.Debezium || e.Tombstone || e.Op == "t" || !b.config.isFromDebezium(e.message) {
 		return nil
 	}
@@ -19,6 +24,24 @@ func (b *builder) checkSettings(ctx context.Context, e *event) error {
 		return err
 	}
 	return b.checkNulls(ctx, e)
+}
+
+// allowMonths stops at an interval that may have had months. Only Debezium declares its type, so the message needs no
+// other sign that it is a change event.
+func (b *builder) allowMonths(ctx context.Context, e *event, column string) error {
+	if b.hasTold(monthsAsDays) {
+		return nil
+	}
+	stop := b.allow(doubt{
+		loss: monthsAsDays,
+		reason: fmt.Sprintf("the column %q has an interval of a month or more, which comes as a number, "+
+			"so months and years become days", column),
+		remedy: "Set the connector's interval.handling.mode=string" + forSentMessages,
+	})
+	if stop != nil {
+		return b.stopBefore(ctx, e.message, stop)
+	}
+	return nil
 }
 
 // millisecondTypes are the logical types in which time.precision.mode=connect sends times.

@@ -95,6 +95,7 @@ func TestWrongSettings(t *testing.T) {
 		"line 2":                  {"--config", file(t, "log = text\nsecret\n")},
 		"line 1: interval":        {"--config", file(t, "interval = secret")},
 		"epoch unit":              {"--epoch-unit=1h"},
+		"--zone":                  {"--zone=Europe/Nowhere"},
 		"a table each":            {"--topic=a,b"},
 		"neither a name nor":      {"--topic=a("},
 		"either --oauth-url":      {"--sasl=oauthbearer"},

@@ -47,6 +47,8 @@ func (s *settings) flags() *pflag.FlagSet {
 	f.StringVar(&s.DateFrom, "date-from", "", "partition by the date of this `field`, or of kafka_timestamp")
 	f.StringVar(&s.DateColumn, "date-column", "date", "the column for that date")
 	f.DurationVar(&s.EpochUnit, "epoch-unit", 0, "the unit of numbers that are times: 1s, 1ms, 1us or 1ns")
+	f.StringVar(&s.zone, "zone", "",
+		"the time zone `NAME` of times without an offset, such as UTC or Europe/Berlin; without it, they don't fit")
 	f.StringVar(&s.Placeholder, "placeholder", "", "Debezium's unavailable.value.placeholder, if you changed it")
 	s.mirrorFlags(f)
 

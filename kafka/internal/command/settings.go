@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 	"github.com/deltaskip/deltaskip/kafka"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -29,6 +30,7 @@ type settings struct {
 	table       string
 	deadLetters string
 	schema      string
+	zone        string
 	batchMiB    int64
 	cacheMiB    int64
 	diskMiB     int64
@@ -88,6 +90,11 @@ func (s *settings) complete(c Command) error {
 			return fmt.Errorf("--schema: %w", err)
 		}
 		s.Schema = columns
+	}
+	if s.zone != "" {
+		if s.Zone, err = predicate.ParseZone(s.zone); err != nil {
+			return fmt.Errorf("--zone: %w", err)
+		}
 	}
 	if err := s.setClients(c.AWSKeys); err != nil {
 		return err

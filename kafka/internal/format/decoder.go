@@ -57,6 +57,7 @@ type Event struct {
 	Defaulted     string   // a nullable column whose value is its default, and may stand for NULL
 	Blank         []string // columns that have no value, but may have a large one that an update left unchanged
 	Placeholder   string   // a column in which Row has the placeholder, because MySQL has left the value out
+	LongInterval  string   // a column in which Row has an interval that may have had months
 	BlankKey      bool     // the old row has a blank key, as if its replica identity lacked the key columns
 
 	// These are for OldRow.

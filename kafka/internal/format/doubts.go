@@ -57,7 +57,7 @@ func (d *doubts) aboutType(row *dataType, connector string) {
 	}
 	d.checked = row
 	for _, t := range row.Fields {
-		if t.Name == "io.debezium.time.MicroDuration" {
+		if t.hasIntervals {
 			d.tellOnce(intervalWarning, t)
 		}
 	}

@@ -47,13 +47,17 @@ func (d *Decoder) withChangedRow(e Event, row, before gjson.Result, t *dataType)
 				continue
 			}
 		}
+		field := t.field(name.Str)
+		if field.hasLongInterval(value) {
+			e.LongInterval = field.Field
+		}
 		var err error
 		if e.Debezium {
-			err = d.checkValue(&e, name.Str, value, t.field(name.Str), mayLackValues)
+			err = d.checkValue(&e, name.Str, value, field, mayLackValues)
 		}
 		if err == nil {
 			out = appendName(appendComma(out), name.Raw)
-			out, err = t.field(name.Str).appendValue(out, value, d.Infinity)
+			out, err = field.appendValue(out, value, d.Infinity)
 		}
 		if err != nil {
 			return Event{}, fmt.Errorf("field %q: %w", name.Str, err)

@@ -26,6 +26,8 @@ type Field struct {
 	// Debezium declares a blank value, such as 0 or a time in 1970.
 	Default        string
 	DefaultIsBlank bool
+	// DefaultIsLongInterval is set if the default may have had months.
+	DefaultIsLongInterval bool
 }
 
 // Columns returns the fields as columns of a table.
@@ -86,6 +88,7 @@ func newSchema(columns []arrow.Field, types map[string]*dataType) *Schema {
 			text, _ := t.appendValue(nil, value, RefuseInfinity) // a default that no column can hold counts as none
 			f.Default = string(text)
 			f.DefaultIsBlank = isBlank(value)
+			f.DefaultIsLongInterval = t.hasLongInterval(value)
 		}
 		s.Fields = append(s.Fields, f)
 	}

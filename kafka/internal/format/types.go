@@ -45,6 +45,8 @@ type dataType struct {
 	names  []string // of a struct's fields
 	schema *Schema  // of a struct
 
+	hasIntervals bool // the type or one of its parts is an interval that comes as a number
+
 	doubted bool // a warning has named the field
 	adapted bool // the fields have been compared with the table's columns
 }
@@ -86,10 +88,12 @@ func (t *dataType) resolve(depth int) error {
 	if t.Type == "array" || t.Type == "map" {
 		parts = []*dataType{t.Items}
 	}
+	t.hasIntervals = t.Name == intervalInMicros
 	for _, branch := range t.branches {
 		if err := branch.resolve(depth + 1); err != nil {
 			return err
 		}
+		t.hasIntervals = t.hasIntervals || branch.hasIntervals
 	}
 	var fields []arrow.Field
 	t.fields = map[string]*dataType{}
@@ -98,6 +102,7 @@ func (t *dataType) resolve(depth int) error {
 			return err
 		}
 		t.fields[part.Field] = part
+		t.hasIntervals = t.hasIntervals || part.hasIntervals
 		if part.arrow != arrow.Null { // a field that is always null needs no column
 			fields = append(fields, arrow.Field{Name: part.Field, Type: part.arrow, Nullable: true})
 		}
