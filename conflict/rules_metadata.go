@@ -83,7 +83,7 @@ func checkNewValues(m, before *action.Metadata) error {
 func checkConstraint(sql string, table *schema.Table) error {
 	e, err := predicate.Parse(sql, predicate.ParseOptions{})
 	if err == nil {
-		_, err = predicate.Bind(e, table, predicate.Env{})
+		_, err = predicate.Bind(predicate.RuleMeanings(e, table)[0], table, predicate.Env{})
 	}
 	return err
 }

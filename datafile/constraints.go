@@ -53,8 +53,8 @@ func newRules(t *Table, zone *time.Location) (*rules, error) {
 	for _, name := range slices.Sorted(maps.Keys(t.schema.Configuration)) {
 		if property.IsConstraint(name) {
 			label := name[len("delta.constraints."):]
-			c := &constraint{text: "the CHECK constraint " + label + ":"}
-			if err := r.addSQL(c, t.schema.Configuration[name]); err != nil {
+			c := constraint{text: "the CHECK constraint " + label + ":"}
+			if err := r.addStored(c, t.schema.Configuration[name], nil); err != nil {
 				return nil, err
 			}
 		}
@@ -86,12 +86,28 @@ func (r *rules) parse(sql string) (predicate.Expr, error) {
 	return e, err
 }
 
+// meanings returns the [predicate.RuleMeanings] of a stored rule, in Spark SQL.
+func (r *rules) meanings(sql string) (list []string) {
+	parsed, err := predicate.Parse(sql, predicate.ParseOptions{})
+	if err != nil || predicate.CheckQuotes(parsed, r.table.schema) == nil {
+		return []string{sql} // binding the rule reports a syntax error
+	}
+	for _, meaning := range predicate.RuleMeanings(parsed, r.table.schema) {
+		list = append(list, meaning.String())
+	}
+	return list
+}
+
 func (r *rules) newExpression(f *schema.Field) *expression {
 	e := &expression{sql: fmt.Sprint(f.Metadata[defaultKey])}
+	isClear := true
 	if isGenerated(f) {
-		e.sql = fmt.Sprint(f.Metadata[generationKey])
+		meanings := r.meanings(fmt.Sprint(f.Metadata[generationKey]))
+		e.sql = meanings[0]
+		isClear = len(meanings) == 1
 	}
 	e.err = r.compile(e, r.table.schema.Fields[indexOf(r.table.schema.Fields, f.Name)])
+	e.exact = e.exact && isClear // otherwise the constraints refuse the rows in which the meanings differ
 	return e
 }
 
@@ -137,21 +153,24 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 			if err := json.Unmarshal([]byte(rule), &persisted); err != nil || persisted.Expression.Expression == "" {
 				return fmt.Errorf("column %s has an invariant of an unknown form: %s", name, rule)
 			}
-			c := &constraint{column: name, text: "the column's invariant:"}
-			if err := r.addSQL(c, persisted.Expression.Expression); err != nil {
+			c := constraint{column: name, text: "the column's invariant:"}
+			if err := r.addStored(c, persisted.Expression.Expression, nil); err != nil {
 				return err
 			}
 		}
 		if sql, ok := f.Metadata[generationKey].(string); ok {
-			holds := name + " <=> (" + sql + ")"
-			if path == "" && r.storesEmptyAsNull(f) {
-				holds += " OR " + name + " IS NULL AND length(" + sql + ") = 0"
+			condition := func(sql string) string {
+				holds := name + " <=> (" + sql + ")"
+				if path == "" && r.storesEmptyAsNull(f) {
+					holds += " OR " + name + " IS NULL AND length(" + sql + ") = 0"
+				}
+				return holds
 			}
-			c := &constraint{column: name, text: "the generated column's expression:"}
+			c := constraint{column: name, text: "the generated column's expression:"}
 			if e := r.expressions[indexOf(r.table.columns, f.Name)]; path == "" && e != nil && e.exact {
 				c.metBy = e
 			}
-			if err := r.addSQL(c, holds); err != nil {
+			if err := r.addStored(c, sql, condition); err != nil {
 				return err
 			}
 		}
@@ -170,11 +189,26 @@ func (r *rules) storesEmptyAsNull(f *schema.Field) bool {
 	return err == nil && c.Partition && (f.Type.Kind == schema.String || f.Type.Kind == schema.Binary)
 }
 
-// addSQL is like add for a condition in SQL, which it appends to the constraint's text.
-func (r *rules) addSQL(c *constraint, sql string) error {
-	c.text += " " + sql
-	holds, err := r.parse(sql)
-	return r.add(c, holds, err)
+// addStored adds a copy of c for each meaning of a stored rule, and appends the rule to its text. condition returns
+// what must hold for a meaning; nil means the rule itself.
+func (r *rules) addStored(c constraint, stored string, condition func(sql string) string) error {
+	meanings := r.meanings(stored)
+	for _, sql := range meanings {
+		if condition != nil {
+			sql = condition(sql)
+		}
+		own := c
+		own.text += " " + sql
+		if len(meanings) > 1 {
+			own.text += " (the table has " + stored + ", where double quotes may mean a column or a text, " +
+				"so rows must meet both: define the rule again, with back quotes or single quotes)"
+		}
+		holds, err := r.parse(sql)
+		if err := r.add(&own, holds, err); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // add compiles a constraint. err is the error of parsing it.

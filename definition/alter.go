@@ -157,6 +157,9 @@ func (d *Draft) AddConstraint(name, sql string) error {
 	if old := d.metadata.Configuration[key]; exists && old != sql {
 		return invalid("constraint %s already exists, and is %s: drop it first", name, old)
 	}
+	if err := checkNewRule(sql, d.table); err != nil && !exists {
+		return invalid("constraint %s: %w", name, err)
+	}
 	d.metadata.Configuration[key] = sql
 	d.describe("ADD CONSTRAINT", map[string]string{"name": name, "expr": sql})
 	return nil

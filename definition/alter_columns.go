@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/goccy/go-json"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
@@ -122,7 +121,7 @@ func (d *Draft) RenameColumn(column, name string) error {
 		case i >= 0 && i != at.index:
 			return nil, invalid("column %s already exists", sqlName(renamed))
 		}
-		if err := checkUnused(at.path, fields, d.metadata); err != nil {
+		if err := d.checkUnused(at.path, fields); err != nil {
 			return nil, err
 		}
 		if i := d.partitionIndex(at.path); i >= 0 {
@@ -170,7 +169,7 @@ func (d *Draft) DropColumns(columns ...string) error {
 			paths, names = append(paths, at.path), append(names, loggedName(at.path))
 		}
 		for _, path := range paths { // only now, because a generated column may go together with its source
-			if err := checkUnused(path, fields, d.metadata); err != nil {
+			if err := d.checkUnused(path, fields); err != nil {
 				return nil, err
 			}
 		}
@@ -293,21 +292,20 @@ func hasPrefix(path, prefix []string) bool {
 }
 
 // checkUnused returns an error if a constraint, or an expression in the metadata of some fields, uses a column.
-func checkUnused(column []string, fields []*schema.Field, m *action.Metadata) error {
+func (d *Draft) checkUnused(column []string, fields []*schema.Field) error {
+	m := d.metadata
 	for _, key := range slices.Sorted(maps.Keys(m.Configuration)) {
-		if sql := m.Configuration[key]; property.IsConstraint(key) && mayUse(sql, column) {
+		if sql := m.Configuration[key]; property.IsConstraint(key) && mayUse(sql, column, d.table) {
 			return invalid("column %s is used by constraint %s, which is %s: drop the constraint first",
 				sqlName(column), key[len(property.ConstraintPrefix):], sql)
 		}
 	}
 	return eachField(fields, nil, func(path []string, f *schema.Field) error {
-		if sql, ok := f.Metadata[generationKey].(string); ok && mayUse(sql, column) {
+		if sql, ok := f.Metadata[generationKey].(string); ok && mayUse(sql, column, d.table) {
 			return invalid("column %s is used by the generated column %s, which is %s",
 				sqlName(column), sqlName(path), sql)
 		}
-		var invariant struct{ Expression struct{ Expression string } }
-		if rule, ok := f.Metadata["delta.invariants"].(string); ok &&
-			(json.Unmarshal([]byte(rule), &invariant) != nil || mayUse(invariant.Expression.Expression, column)) {
+		if sql, ok := invariantOf(f); !ok || mayUse(sql, column, d.table) {
 			return invalid("column %s is used by the invariant of column %s", sqlName(column), sqlName(path))
 		}
 		return nil
@@ -316,7 +314,7 @@ func checkUnused(column []string, fields []*schema.Field, m *action.Metadata) er
 
 // mayUse reports whether an expression may use a column, a field inside it, or a struct around it. Where the expression
 // isn't understood, any mention of the outermost name counts.
-func mayUse(sql string, column []string) bool {
+func mayUse(sql string, column []string, t *schema.Table) bool {
 	mentions := func(sql string) bool {
 		return strings.Contains(strings.ToLower(strings.ReplaceAll(sql, "``", "`")), strings.ToLower(column[0]))
 	}
@@ -336,5 +334,5 @@ func mayUse(sql string, column []string) bool {
 	if err != nil {
 		return mentions(sql)
 	}
-	return uses(e)
+	return slices.ContainsFunc(predicate.RuleMeanings(e, t), uses)
 }

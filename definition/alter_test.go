@@ -38,6 +38,7 @@ func draftOf(t *testing.T, h *deltalog.Head) *Draft {
 
 // Invariant 4.
 func TestExpressionsKeepTheirColumns(t *testing.T) {
+	table := draftOf(t, mappedHead(map[string]string{}, [3]string{"a", `"long"`, ""})).table
 	for _, c := range []struct {
 		sql, column string
 		used        bool
@@ -47,8 +48,9 @@ func TestExpressionsKeepTheirColumns(t *testing.T) {
 		{"l[0].x > 0", "l.element.x", true}, {"size(l.x) > 0", "l.element.x", true},
 		{"m['k'].x > 0", "m.value.x", true},
 		{"a >>> (", "a", true}, {"CASE WHEN b THEN `a` END IN (1)", "a", true},
+		{`"A" > 0`, "a", true},
 	} {
-		if got := mayUse(c.sql, strings.Split(c.column, ".")); got != c.used {
+		if got := mayUse(c.sql, strings.Split(c.column, "."), table); got != c.used {
 			t.Errorf("%s uses %s: %t", c.sql, c.column, got)
 		}
 	}

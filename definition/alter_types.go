@@ -169,7 +169,7 @@ func (d *Draft) checkRetypable(at slot, to schema.Type, fields []*schema.Field) 
 	case slices.ContainsFunc(at.fields, isGenerated):
 		return invalid("column %s: the table generates its values", column)
 	}
-	return checkUnused(at.path, fields, d.metadata)
+	return d.checkUnused(at.path, fields)
 }
 
 // checkWidening returns nil if the files can stay as they are.

@@ -102,6 +102,9 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkNewRules(table); err != nil {
+		return nil, err
+	}
 	if err := conflict.CheckMetadata(m, nil); err != nil {
 		return nil, invalid("%w", err)
 	}

@@ -1,10 +1,14 @@
 package definition
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/goccy/go-json"
+
+	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -16,6 +20,7 @@ import (
 const (
 	generationKey = "delta.generationExpression"
 	defaultKey    = "CURRENT_DEFAULT"
+	invariantKey  = "delta.invariants"
 )
 
 // isHistory reports whether a key in the metadata of a field describes the past or the files of another table.
@@ -70,6 +75,46 @@ func checkExpressions(t *schema.Table) error {
 		}
 	}
 	return nil
+}
+
+// invariantOf returns the SQL of a field's invariant, or "" if there is none. ok is false if its form is unknown.
+func invariantOf(f *schema.Field) (sql string, ok bool) {
+	rule, has := f.Metadata[invariantKey].(string)
+	if !has {
+		return "", true
+	}
+	var invariant struct{ Expression struct{ Expression string } }
+	err := json.Unmarshal([]byte(rule), &invariant)
+	return invariant.Expression.Expression, err == nil
+}
+
+// checkNewRules calls checkNewRule for all rules of a new table.
+func checkNewRules(t *schema.Table) error {
+	for _, key := range slices.Sorted(maps.Keys(t.Configuration)) {
+		if !property.IsConstraint(key) {
+			continue
+		}
+		if err := checkNewRule(t.Configuration[key], t); err != nil {
+			return invalid("property %s: %w", key, err)
+		}
+	}
+	return eachField(t.Fields, nil, func(path []string, f *schema.Field) error {
+		generation, _ := f.Metadata[generationKey].(string)
+		invariant, _ := invariantOf(f)
+		if err := cmp.Or(checkNewRule(generation, t), checkNewRule(invariant, t)); err != nil {
+			return invalid("the rule in the metadata of column %s: %w", sqlName(path), err)
+		}
+		return nil
+	})
+}
+
+// checkNewRule refuses a constraint or the expression of a generated column if a text in it may be meant as a column.
+func checkNewRule(sql string, t *schema.Table) error {
+	e, err := predicate.Parse(sql, predicate.ParseOptions{})
+	if err != nil {
+		return nil // there is no rule, or binding it reports the error
+	}
+	return predicate.CheckTexts(e, t)
 }
 
 func checkExpressionsOf(f *schema.Field, t *schema.Table) error {

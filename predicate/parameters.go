@@ -142,7 +142,10 @@ func (p *parameters) listOf(x Expr, list []Expr, start int) Expr {
 			members = append(members, e)
 		}
 	}
-	if len(members) == 0 { // SQL has no empty list. x stays, so that a wrong name is an error
+	switch { // SQL has no empty list
+	case len(members) == 0 && isLiteral(x):
+		return Lit(false)
+	case len(members) == 0: // x stays, so that a wrong name is an error
 		return AllOf(Lit(false), Null(x))
 	}
 	return &In{X: x, List: members}

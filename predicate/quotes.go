@@ -15,8 +15,8 @@ var ErrAmbiguousQuotes = errors.New("ambiguous double quotes")
 
 // CheckQuotes returns an error if a parsed expression has the name of a column in double quotes. Spark reads "day" as
 // text, but standard SQL reads it as the column. So "day" >= '2026-01-03' is TRUE for every row, which is hardly
-// meant. Call CheckQuotes before an expression changes rows. It accepts a unit, as in date_trunc("day", ts), unless
-// the column of that name is a string.
+// meant. It accepts a unit, as in date_trunc("day", ts), unless the column of that name is a string. An expression
+// that changes rows needs [CheckTexts].
 func CheckQuotes(e Expr, t *schema.Table) (err error) {
 	anyNode(e, func(e Expr) bool {
 		column := quotedColumn(e, t)

@@ -75,9 +75,9 @@ func TestMistakesInSetAndWhere(t *testing.T) {
 		s.run(command+` --yes --where "'Order ID' <> 'x'"`, exitUsage, "write `Order ID`")
 		s.run(command+` --yes --where "n = 1 AND lower('Order ID') <> 'x'"`, exitUsage, "write `Order ID`")
 	}
-	s.run(`delete t --yes --where "'OrderID' <> 'x'"`, exitUsage, "uses no column", "--where true")
+	s.run(`delete t --yes --where "'OrderID' <> 'x'"`, exitUsage, "back quotes", "write true or false")
 	s.quietly(`delete t --dry-run --where "1 = 1"`)
-	s.quietly(`delete t --dry-run --where "'x' = '' OR v = 'x'"`)
+	s.run(`delete t --dry-run --where "'x' = '' OR v = 'x'"`, exitUsage, "write true or false")
 	s.quietly(`delete t --dry-run --where "v IN ('Order ID', 'n')"`)
 	s.run("read t --json", exitDone, `{"n":1,"v":"a","Order ID":"x"}`)
 
@@ -109,6 +109,12 @@ func TestQuotedNamesInsideExpressions(t *testing.T) {
 	} {
 		s.run(`delete t --yes --where "`+where+`"`, exitUsage, advice)
 	}
+	const misspelled = ` 'n > 0 AND "w" <> "7"'`
+	s.run("delete t --dry-run --where"+misspelled, exitUsage, `"w" is a text`)
+	s.run("update t --yes --set n=2 --where"+misspelled, exitUsage, `"w" is a text`)
+	s.run("overwrite t a.json --yes --where"+misspelled, exitUsage, `"w" is a text`)
+	s.run("alter t --add-constraint 'c=\"w\" IS NOT NULL'", exitError, `"w" is a text`)
+	s.run("read t --count --where"+misspelled, exitDone, "1")
 	for _, where := range []string{
 		"exists(tags, x -> x = 'v')", "array_contains(tags, 'v')", "if(n = 1, 'v', 'n') = 'n'", "v = lower('N')",
 	} {

@@ -64,7 +64,7 @@ func (b *binder) add(a predicate.Assignment) error {
 	if err != nil {
 		return err
 	}
-	if err := predicate.CheckQuotes(a.Value, b.table); err != nil {
+	if err := predicate.CheckTexts(a.Value, b.table); err != nil {
 		return err
 	}
 	if err := checkOneRow(a.Value); err != nil {

@@ -96,6 +96,9 @@ func (x *execution) try(ctx context.Context) error {
 	if err := x.planFor(txn); err != nil {
 		return err
 	}
+	if err := x.bindReads(); err != nil {
+		return err
+	}
 	x.result.Version = txn.ReadVersion
 	d := &dryRun{execution: x, found: map[action.Key]TriedFile{}}
 	x.work.Find = d.sparing(x.work.Find)

@@ -39,7 +39,7 @@ func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
 		}
 	}
 	c := &compiledRead{read: read}
-	if c.bound, err = v.Bind(read); err != nil {
+	if c.bound, err = v.bindRead(read); err != nil {
 		return nil, err
 	}
 	c.readsData = readsData(c.bound)

@@ -233,7 +233,7 @@ func (v *View) bindQuery(q scan.Query) (b boundQuery, err error) {
 		return b, err
 	}
 	if q.Where != "" || len(q.Args) > 0 || q.Keys == nil {
-		if b.chosen, err = v.selectWhere(cmp.Or(q.Where, "true"), q.Args); err != nil {
+		if b.chosen, err = v.selectWhere(cmp.Or(q.Where, "true"), q.Args, v.bindRead); err != nil {
 			return b, err
 		}
 	}
@@ -265,12 +265,14 @@ func (v *View) columnsNamed(names []string) (*arrow.Schema, error) {
 }
 
 // selectWhere returns the selector of a predicate. A bundle evaluates it again later, so it must always mean the same.
-func (v *View) selectWhere(sql string, args []any) (*overlay.Selector, error) {
+func (v *View) selectWhere(
+	sql string, args []any, bind func(conflict.Read) (*predicate.Predicate, error),
+) (*overlay.Selector, error) {
 	read, err := v.parse(sql, args)
 	if err != nil {
 		return nil, err
 	}
-	bound, err := v.Bind(read)
+	bound, err := bind(read)
 	if err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func (tx *Tx) removing(ctx context.Context, where string, args []any) (e overlay
 	if tx.snapshot.appendOnly() {
 		return e, ErrAppendOnly
 	}
-	if e.Removes, err = tx.snapshot.selectWhere(where, args); err != nil {
+	if e.Removes, err = tx.snapshot.selectWhere(where, args, tx.snapshot.Bind); err != nil {
 		return e, errNeedsFiles
 	}
 	e.Old, err = tx.readForWrite(ctx, e.Removes)

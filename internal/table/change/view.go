@@ -85,12 +85,23 @@ func (v *View) tracksRows() bool {
 			properties["delta.rowTracking.materializedRowCommitVersionColumnName"] != ""
 }
 
-// Bind binds the predicate of a read to the table's columns. It refuses text in double quotes that is the name of a
-// column: Spark reads it as text, and the predicate would change other rows than its author meant.
-func (v *View) Bind(read conflict.Read) (bound *predicate.Predicate, err error) {
+// Bind binds the predicate of a change to the table's columns. It refuses a text that may be meant as a column, because
+// the predicate would change other rows than its author meant.
+func (v *View) Bind(read conflict.Read) (*predicate.Predicate, error) {
+	return v.bindChecked(read, predicate.CheckTexts)
+}
+
+// bindRead is like Bind for a predicate that may be that of a scan.
+func (v *View) bindRead(read conflict.Read) (*predicate.Predicate, error) {
+	return v.bindChecked(read, predicate.CheckQuotes)
+}
+
+func (v *View) bindChecked(
+	read conflict.Read, check func(predicate.Expr, *schema.Table) error,
+) (bound *predicate.Predicate, err error) {
 	e, err := exprOf(read)
 	if err == nil {
-		err = predicate.CheckQuotes(e, v.Schema)
+		err = check(e, v.Schema)
 	}
 	if err == nil {
 		bound, err = predicate.Bind(e, v.Schema, v.Txn.Env)

@@ -115,7 +115,7 @@ func (c *column) bind(old *action.Metadata) error {
 	}
 	e, err := predicate.Parse(c.Using, predicate.ParseOptions{})
 	if err == nil {
-		err = predicate.CheckQuotes(e, table)
+		err = predicate.CheckTexts(e, table)
 	}
 	if err == nil {
 		c.using, err = predicate.BindValue(e, table, c.env)

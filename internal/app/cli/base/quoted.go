@@ -19,32 +19,17 @@ func ColumnNamed(text string, table *schema.Table) *schema.Column {
 	return nil
 }
 
-// QuotedName returns a text in an expression that was probably meant as a column, or nil. Such a text is the name of a
-// column, and the expression uses no column, so it has the same value in all rows.
+// QuotedName returns a text in a new value that was probably meant as a column, or nil. Such a text is the name of a
+// column, and the value uses no column, so it is the same in all rows.
 func QuotedName(e predicate.Expr, table *schema.Table) *predicate.Literal {
-	return findText(e, func(text string) bool { return ColumnNamed(text, table) != nil })
-}
-
-// OnlyText returns a text of an expression that uses no column, or nil. A whole condition of this kind may have a
-// misspelled name in the wrong quotes.
-func OnlyText(e predicate.Expr) *predicate.Literal {
-	return findText(e, func(string) bool { return true })
-}
-
-// findText returns the first chosen text of an expression that uses no column.
-func findText(e predicate.Expr, chosen func(string) bool) *predicate.Literal {
 	if usesColumn(e) {
 		return nil
 	}
-	return firstText(e, chosen)
-}
-
-func firstText(e predicate.Expr, chosen func(string) bool) *predicate.Literal {
-	if l, ok := e.(*predicate.Literal); ok && l.Type().Kind == schema.String && chosen(l.Value.S) {
+	if l, ok := e.(*predicate.Literal); ok && l.Type().Kind == schema.String && ColumnNamed(l.Value.S, table) != nil {
 		return l
 	}
 	for _, child := range e.Children() {
-		if l := firstText(child, chosen); l != nil {
+		if l := QuotedName(child, table); l != nil {
 			return l
 		}
 	}

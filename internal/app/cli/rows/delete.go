@@ -149,7 +149,7 @@ func (a *app) deletedRows(t *base.Writable, where string) (string, error) {
 }
 
 // checkCertain checks the predicate of rows that will be destroyed. It refuses one that needs a time zone, if the user
-// gave none, and one that may have the name of a column as a text.
+// gave none, and one that the library would refuse for its texts.
 func (a *app) checkCertain(c *condition) error {
 	bound, err := c.bind()
 	if err != nil {
@@ -158,12 +158,8 @@ func (a *app) checkCertain(c *condition) error {
 	if a.Zone == "" && bound.NeedsZone() {
 		return base.Usagef("which rows match %s depends on the time zone: add --zone NAME, such as --zone UTC", c.Text)
 	}
-	if err := checkQuotedNames(c.Expr, c.table); err != nil {
-		return err
-	}
-	if l := base.OnlyText(c.Expr); l != nil {
-		return base.Usagef("--where uses no column, so it would match all rows or none: %s is a text, and names "+
-			"take back quotes; for all rows, give --where true", l.Value.SQL())
+	if err := predicate.CheckTexts(c.Expr, c.table); err != nil {
+		return base.Usagef("--where: %w", err)
 	}
 	return nil
 }

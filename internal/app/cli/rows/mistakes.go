@@ -13,7 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// This file finds values of --set, --set-expr and --where that probably don't mean what the user thinks.
+// This file finds values of --set and --set-expr that probably don't mean what the user thinks.
 
 var (
 	likeSQL = regexp.MustCompile(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
@@ -91,7 +91,7 @@ func checkAssignment(a predicate.Assignment, table *schema.Table) error {
 		return base.Usagef("the new value of %s is one condition with AND: to set several columns, put commas "+
 			"between them; for the condition, add --verbatim", c)
 	}
-	if l := quotedNameIn(a.Value, table); l != nil {
+	if l := base.QuotedName(a.Value, table); l != nil {
 		return base.Usagef("the new value of %s: %s is a text: for the column, write %s; for the text, add "+
 			"--verbatim", c, l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
 	}
@@ -124,45 +124,4 @@ func hidesAssignment(e predicate.Expr) bool {
 	}
 	_, isColumn := next.L.(*predicate.Column)
 	return isColumn
-}
-
-// quotedNameIn returns a text with the name of a column, if an expression or a condition in it uses no column.
-// Otherwise it returns nil.
-func quotedNameIn(e predicate.Expr, table *schema.Table) *predicate.Literal {
-	if l := base.QuotedName(e, table); l != nil {
-		return l
-	}
-	for _, inner := range conditionsIn(e) {
-		if l := quotedNameIn(inner, table); l != nil {
-			return l
-		}
-	}
-	return nil
-}
-
-// checkQuotedNames refuses conditions such as 'Order ID' <> '1'. They use no column, so they match all rows or none.
-func checkQuotedNames(condition predicate.Expr, table *schema.Table) error {
-	if l := quotedNameIn(condition, table); l != nil {
-		return base.Usagef("%s in --where is a text, so its condition would match all rows or none: for the column, "+
-			"write %s; otherwise write true or false for that condition",
-			l.Value.SQL(), base.ColumnNamed(l.Value.S, table))
-	}
-	return nil
-}
-
-// conditionsIn returns the outermost conditions inside an expression, such as those of CASE. Before an expression is
-// bound, calls have no type, so they count only as the operands of AND, OR and NOT.
-func conditionsIn(e predicate.Expr) (found []predicate.Expr) {
-	switch e.(type) {
-	case *predicate.And, *predicate.Or, *predicate.Not:
-		return e.Children()
-	}
-	for _, child := range e.Children() {
-		if child.Type().Kind == schema.Boolean {
-			found = append(found, child)
-		} else {
-			found = append(found, conditionsIn(child)...)
-		}
-	}
-	return found
 }
