@@ -118,6 +118,7 @@ func TestMaintenanceReadsNothingFromAPoisonedCache(t *testing.T) {
 			if err != nil {
 				return err
 			}
+			unused.IncludeForeign()
 			if n, _, err := unused.Delete(w.ctx); n != 1 || err != nil {
 				return fmt.Errorf("%d of %d files are deleted: %v; %v", n, len(unused.Files), err, unused.Warning)
 			}
