@@ -1,6 +1,7 @@
 package rowfile
 
 import (
+	"math"
 	"slices"
 	"strings"
 )
@@ -8,40 +9,45 @@ import (
 // A repeatFinder finds the rows that repeat the header, as files have them that were joined by cat. Columns are found
 // by name, so a header counts in any order and letter case. The zero value finds none.
 type repeatFinder struct {
-	keys []string // see keysOf
-	// lengths has a bit for the length of each name that begins with a byte. Most rows need no other test.
-	lengths [256]uint64
+	names []string // see sortedNames
+	// starts has, for each first byte of a header, the bits of the bytes that may follow it. Most rows need no other
+	// test.
+	starts [256]uint32
 }
 
 const byteOrderMark = "\ufeff"
 
 func newRepeatFinder(header []field, delimiter byte) *repeatFinder {
-	r := &repeatFinder{keys: keysOf(header)}
+	r := &repeatFinder{names: sortedNames(header)}
+	const anyByte = math.MaxUint32
 	for _, c := range []byte{'"', ' ', '\t', delimiter, byteOrderMark[0]} { // a name may follow these
-		r.lengths[c] = lengthBit("")
+		r.starts[c] = anyByte
 	}
 	for _, f := range header {
 		name := bareName(f.text)
-		if name == "" {
-			continue
-		}
 		for _, spelling := range []string{name, strings.ToUpper(name), strings.ToLower(name)} {
-			r.lengths[spelling[0]] |= lengthBit(spelling)
+			if len(spelling) == 1 {
+				r.starts[spelling[0]] = anyByte
+			} else if spelling != "" {
+				r.starts[spelling[0]] |= byteBit(spelling[1])
+			}
 		}
 	}
 	return r
 }
 
-func lengthBit(text string) uint64 { return 1 << (len(text) % 64) }
+// byteBit has the same bit for both cases of an ASCII letter.
+func byteBit(c byte) uint32 { return 1 << (c % 32) }
+
+// mayStart reports whether a header may start like a text.
+func (r *repeatFinder) mayStart(text string) bool {
+	return len(text) < 2 || r.starts[text[0]]&byteBit(text[1]) != 0
+}
 
 // mayMatch is like matches for the text of a valid record with its line end. It looks only at the start of most rows,
 // and may accept too much.
 func (r *repeatFinder) mayMatch(record string, delimiter byte) bool {
-	first := record[0]
-	if first == '"' {
-		first = record[1]
-	}
-	if r.lengths[first] == 0 {
+	if !r.mayStart(strings.TrimPrefix(record, `"`)) {
 		return false
 	}
 	for i := 0; i < len(record); i++ {
@@ -55,24 +61,24 @@ func (r *repeatFinder) mayMatch(record string, delimiter byte) bool {
 
 // matches reports whether a record repeats the header.
 func (r *repeatFinder) matches(fields []field) bool {
-	return len(r.keys) > 0 && !slices.ContainsFunc(fields, r.isValue) && slices.Equal(keysOf(fields), r.keys)
+	return len(r.names) > 0 && !slices.ContainsFunc(fields, r.isValue) && slices.Equal(sortedNames(fields), r.names)
 }
 
 // isValue reports whether a field is neither empty nor a name in the header.
 func (r *repeatFinder) isValue(f field) bool {
 	name := bareName(f.text)
-	return name != "" && (r.lengths[name[0]]&lengthBit(name) == 0 || !slices.Contains(r.keys, key(name)))
+	return name != "" && (!r.mayStart(name) || !slices.Contains(r.names, strings.ToLower(name)))
 }
 
-// keysOf returns the sorted keys of the names in a record. It leaves out empty fields.
-func keysOf(fields []field) (keys []string) {
+// sortedNames returns the names in a record, in lower case. It leaves out empty fields.
+func sortedNames(fields []field) (names []string) {
 	for _, f := range fields {
 		if name := bareName(f.text); name != "" {
-			keys = append(keys, key(name))
+			names = append(names, strings.ToLower(name))
 		}
 	}
-	slices.Sort(keys)
-	return keys
+	slices.Sort(names)
+	return names
 }
 
 // bareName returns a field without the spaces around it, and without the byte order mark of a joined file. After that

@@ -19,7 +19,7 @@ func randomLine(r *rand.Rand, fields []string, delimiter string) string {
 func TestOnlyRepeatedHeadersAreRefused(t *testing.T) {
 	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		names := []string{"name", "Éra", "2nd", "total cost"}
+		names := []string{"name", "Éra", "2nd", "total cost", "x"}
 		r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		names = names[:1+r.IntN(len(names))]
 		delimiter := pick(r, ",", ";", "\t")
