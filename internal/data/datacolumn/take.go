@@ -54,6 +54,7 @@ type selection struct {
 	first   int    // the position of the first value, if indexes is nil; the others follow it
 	indexes []int  // the position of each value; meaningless where the value is NULL
 	valid   []byte // bitmap of the values that are not NULL; nil means all
+	missing []byte // bitmap of the NULLs that are missing values (missing.go); nil means none
 	copies  bool   // even values that are plain and consecutive are copied
 }
 
@@ -77,9 +78,11 @@ func (s *selection) nulls() int {
 
 // withNullsOf returns the selection in which the NULLs of a are NULL, too.
 func (s selection) withNullsOf(a arrow.Array) selection {
+	s.missing = nil
 	if a.NullN() == 0 || s.len == 0 {
 		return s
 	}
+	s.missing = s.marksFrom(a)
 	valid := newBitmap(s.len)
 	if s.indexes == nil && s.valid == nil {
 		bitutil.CopyBitmap(a.NullBitmapBytes(), a.Data().Offset()+s.first, s.len, valid, 0)
@@ -180,7 +183,11 @@ func checkOffsets(a arrow.Array) error {
 // newArray returns an array with the NULLs of the selection, followed by the given buffers. It releases these buffers.
 func (s selection) newArray(t arrow.DataType, children []arrow.ArrayData, buffers ...*memory.Buffer) arrow.Array {
 	all, nulls := append([]*memory.Buffer{nil}, buffers...), s.nulls()
-	if nulls > 0 {
+	switch {
+	case s.missing != nil:
+		all[0] = MarkedValidity(s.valid, s.missing)
+		defer all[0].Release()
+	case nulls > 0:
 		all[0] = memory.NewBufferBytes(s.valid)
 	}
 	data := array.NewData(t, s.len, all, children, nulls, 0)
