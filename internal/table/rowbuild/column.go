@@ -8,10 +8,7 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/bitutil"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
@@ -21,8 +18,8 @@ import (
 // A Column collects the values of a column, or of a field, an element, a key or a value below it. Unlike Arrow's
 // builders, it can take values back, and gain fields.
 //
-// A field of a struct may be shorter than the struct, and then the rest is NULL. So a line of JSON costs time only for
-// the keys that it has. Only AddLine leaves fields short.
+// A field of a struct may be shorter than the struct, and then the rest is missing. So a line of JSON costs time only
+// for the keys that it has. Only AddLine leaves fields short.
 type Column struct {
 	Field       arrow.Field // for a struct, a list or a map, the children have the current type
 	Type        schema.Type // Kind is Void while a new column has only had NULL
@@ -45,8 +42,11 @@ type Column struct {
 	required  []*Column      // the children of a struct that refuse NULL
 }
 
-// A span has the positions from from up to, but not including, to.
-type span struct{ from, to int32 }
+// A span has the NULLs from position from up to, but not including, to.
+type span struct {
+	from, to int32
+	missing  bool // the objects around these values lack their key, or are NULL
+}
 
 // MaxLineBytes is the largest limit for the text of a row. Arrow's offsets have 32 bits.
 const MaxLineBytes = 256 << 20
@@ -146,22 +146,26 @@ func (c *Column) add(child *Column) {
 }
 
 func (c *Column) appendNull() {
-	c.padTo(c.Len + 1)
+	c.extendTo(c.Len+1, false)
 	if c.Type.Kind == schema.Struct {
 		c.padFields()
 	}
 }
 
-// padTo appends NULLs until the column has n values. It leaves the fields of a struct short.
+// padTo appends missing values until the column has n values.
 func (c *Column) padTo(n int) {
-	more := n - c.Len
-	if more <= 0 {
-		return
+	if n > c.Len {
+		c.extendTo(n, true)
 	}
-	if last := len(c.nulls) - 1; last >= 0 && int(c.nulls[last].to) == c.Len {
+}
+
+// extendTo appends NULLs until the column has n values. It leaves the fields of a struct short.
+func (c *Column) extendTo(n int, missing bool) {
+	more := n - c.Len
+	if last := len(c.nulls) - 1; last >= 0 && int(c.nulls[last].to) == c.Len && c.nulls[last].missing == missing {
 		c.nulls[last].to = int32(n)
 	} else {
-		c.nulls = append(c.nulls, span{int32(c.Len), int32(n)})
+		c.nulls = append(c.nulls, span{int32(c.Len), int32(n), missing})
 	}
 	switch {
 	case c.Offsets != nil:
@@ -271,7 +275,7 @@ func (c *Column) Size() int { return int(min(c.sizeWith(0), math.MaxInt)) }
 // sizeWith is like Size, for a column that is padded to at least n values.
 func (c *Column) sizeWith(n int) int64 {
 	n = max(n, c.Len)
-	size := int64(len(c.Data)) + int64(n-c.Len)*int64(c.Width) + int64(n/8) + 8*int64(len(c.nulls))
+	size := int64(len(c.Data)) + int64(n-c.Len)*int64(c.Width) + int64(n/8) + 12*int64(len(c.nulls))
 	if c.Offsets != nil {
 		size += 4 * int64(n+1)
 		n = 0 // a NULL has no elements
@@ -280,145 +284,6 @@ func (c *Column) sizeWith(n int) int64 {
 		size += child.sizeWith(n)
 	}
 	return size
-}
-
-// typed returns the children that batches have. A new field that has only had NULL is left out.
-func (c *Column) typed() []*Column {
-	return slices.DeleteFunc(slices.Clone(c.Children), func(c *Column) bool { return c.Type.Kind == schema.Void })
-}
-
-func arrowFields(columns []*Column) []arrow.Field {
-	fields := make([]arrow.Field, len(columns))
-	for i, c := range columns {
-		fields[i] = c.Field
-		below := arrowFields(c.typed())
-		switch {
-		case c.Type.Kind == schema.Struct:
-			fields[i].Type = arrow.StructOf(below...)
-		case c.Type.Kind == schema.Array:
-			fields[i].Type = arrow.ListOfField(below[0])
-		case c.Type.Kind == schema.Map:
-			fields[i].Type = arrow.MapOfFields(below[0], below[1])
-		case c.Field.Type == nil:
-			fields[i].Type = arrowField(&schema.Field{Name: "x", Type: c.Type}).Type
-		}
-	}
-	return fields
-}
-
-// newBatch copies n rows into a batch.
-func newBatch(columns []*Column, n int, mem memory.Allocator) arrow.RecordBatch {
-	if mem == nil {
-		mem = memory.DefaultAllocator
-	}
-	fields := arrowFields(columns)
-	arrays := make([]arrow.Array, len(columns))
-	defer datacolumn.Release(arrays)
-	shared := &zeros{mem: mem, bySize: map[int]*memory.Buffer{}}
-	defer shared.release()
-	for i, c := range columns {
-		data := c.newData(fields[i].Type, n, shared)
-		arrays[i] = array.MakeFromData(data)
-		data.Release()
-	}
-	return array.NewRecordBatch(arrow.NewSchema(fields, nil), arrays, int64(n))
-}
-
-// zeros has the buffers that the columns without values share. In a batch of sparse lines, most columns have none.
-type zeros struct {
-	mem    memory.Allocator
-	bySize map[int]*memory.Buffer
-}
-
-// buffer lends a buffer of zeros.
-func (z *zeros) buffer(size int) *memory.Buffer {
-	b := z.bySize[size]
-	if b == nil {
-		b = memory.NewResizableBuffer(z.mem)
-		b.Resize(size)
-		clear(b.Bytes())
-		z.bySize[size] = b
-	}
-	return b
-}
-
-func (z *zeros) release() {
-	for _, b := range z.bySize {
-		b.Release()
-	}
-}
-
-// nullData returns n NULLs for a column without children. The caller releases the result.
-func (c *Column) nullData(t arrow.DataType, n int, z *zeros) arrow.ArrayData {
-	bits := z.buffer((n + 7) / 8)
-	switch {
-	case c.Offsets != nil:
-		return array.NewData(t, n, []*memory.Buffer{bits, z.buffer(4 * (n + 1)), z.buffer(0)}, nil, n, 0)
-	case c.Type.Kind == schema.Boolean:
-		return array.NewData(t, n, []*memory.Buffer{bits, bits}, nil, n, 0)
-	}
-	return array.NewData(t, n, []*memory.Buffer{bits, z.buffer(n * c.Width)}, nil, n, 0)
-}
-
-// newData pads the column to at least n values, and copies them into Arrow's buffers. The caller releases the result.
-func (c *Column) newData(t arrow.DataType, n int, z *zeros) arrow.ArrayData {
-	if c.Len == 0 && n > 0 && c.Children == nil && c.Type.Kind != schema.Struct {
-		return c.nullData(t, n, z)
-	}
-	c.padTo(n)
-	buffers := []*memory.Buffer{nil}
-	defer func() { memory.ReleaseBuffers(buffers) }()
-	allocate := func(size int) *memory.Buffer {
-		b := memory.NewResizableBuffer(z.mem)
-		b.Resize(size)
-		return b
-	}
-	add := func(from []byte) {
-		buffers = append(buffers, allocate(len(from)))
-		copy(buffers[len(buffers)-1].Bytes(), from)
-	}
-	nulls := 0
-	if len(c.nulls) > 0 {
-		buffers[0] = allocate((c.Len + 7) / 8)
-		valid := buffers[0].Bytes()
-		bitutil.SetBitsTo(valid, 0, int64(c.Len), true)
-		for _, s := range c.nulls {
-			bitutil.SetBitsTo(valid, int64(s.from), int64(s.to-s.from), false)
-			nulls += int(s.to - s.from)
-		}
-	}
-	if c.Offsets != nil {
-		add(arrow.GetBytes(c.Offsets))
-	}
-	if c.Type.Kind == schema.Boolean {
-		bits := make([]byte, (c.Len+7)/8)
-		for i, v := range c.Data {
-			bits[i/8] |= v << (i % 8)
-		}
-		add(bits)
-	} else if c.Children == nil {
-		add(c.Data)
-	}
-	var below []arrow.ArrayData
-	if nested, ok := t.(arrow.NestedType); ok {
-		if m, ok := t.(*arrow.MapType); ok {
-			nested = m.Elem().(arrow.NestedType)
-		}
-		fields := nested.Fields()
-		least := c.Len
-		if c.Offsets != nil { // the elements of lists are never short
-			least = 0
-		}
-		for i, child := range c.typed() {
-			below = append(below, child.newData(fields[i].Type, least, z))
-			defer below[i].Release()
-		}
-		if c.Type.Kind == schema.Map {
-			below = []arrow.ArrayData{array.NewData(nested, below[0].Len(), []*memory.Buffer{nil}, below, 0, 0)}
-			defer below[0].Release()
-		}
-	}
-	return array.NewData(t, c.Len, buffers, below, nulls, 0)
 }
 
 // AppendMissing appends NULL if the column takes it.

@@ -92,7 +92,7 @@ func (p *Builder) value(c *Column, s []byte, i int) (int, *Fault) {
 	}
 	switch text, kind := s[i:end], c.Type.Kind; {
 	case first == 'n' && !c.Required:
-		c.padTo(c.Len + 1)
+		c.extendTo(c.Len+1, false)
 		return end, nil
 	case first == 'n':
 		return end, c.AppendMissing()

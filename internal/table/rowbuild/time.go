@@ -1,6 +1,7 @@
 package rowbuild
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"time"
@@ -19,7 +20,7 @@ const SecondsPerDay = 24 * 3600
 type clock struct {
 	seconds   int64 // since 1970 on the same clock
 	micros    int64
-	finer     bool // there are digits below a microsecond
+	finer     []byte // the digits below a microsecond, without the zeros at their end
 	hasOffset bool
 	offset    int64 // seconds ahead of UTC
 }
@@ -85,9 +86,11 @@ func parseClock(text []byte) (c clock, ok bool) {
 			start := r.i
 			c.micros = r.number(1, 6, 1e6)
 			c.micros *= PowersOfTen[6-(r.i-start)]
+			rest := r.i
 			for r.atDigit() {
-				c.finer = r.number(1, 1, 10) != 0 || c.finer
+				r.i++
 			}
+			c.finer = bytes.TrimRight(text[rest:r.i], "0")
 		}
 	}
 	c.hasOffset = r.i < len(text)
@@ -154,9 +157,9 @@ func (c *Column) appendAnyTime(text []byte, o *Options) *Fault {
 	}
 	switch kind := c.Type.Kind; {
 	case !ok, t.hasOffset && kind != schema.Timestamp,
-		kind == schema.Date && (t.seconds%SecondsPerDay != 0 || t.micros != 0 || t.finer):
+		kind == schema.Date && (t.seconds%SecondsPerDay != 0 || t.micros != 0 || len(t.finer) > 0):
 		return Faultf("expected %s, but found %s", timeForms[kind], Shown(text))
-	case t.finer && !o.TruncateTimes:
+	case len(t.finer) > 0 && !o.TruncateTimes:
 		return tooFine(text)
 	case kind == schema.Timestamp && !t.hasOffset:
 		if o.Zone == nil {
