@@ -1,18 +1,14 @@
 package records
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"golang.org/x/text/encoding"
 
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/schema"
@@ -127,8 +123,11 @@ var ErrFull = errors.New("the row needs a new batch")
 
 // A JSONBuilder collects JSON objects as rows. It is not safe for concurrent use, and needs no Release.
 //
-// A column that a line lacks is NULL. If the column is generated or has a default, the batch lacks it too, so that the
-// table computes its values.
+// A column or field that an object lacks is missing. It reads as NULL, but its array remembers the difference, so an
+// upsert or an update doesn't erase a value there by accident. Slices of the array remember it, too, and so do other
+// batches that have the array. A copy by Arrow's functions, such as Take, Concatenate or IPC, has ordinary NULLs.
+//
+// If a column is generated or has a default, a batch whose lines lack it lacks it too. The table computes its values.
 type JSONBuilder struct {
 	rows  *rowbuild.Builder
 	o     JSONOptions
@@ -209,91 +208,6 @@ func (b *JSONBuilder) Schema() *arrow.Schema {
 func (b *JSONBuilder) NewBatch() arrow.RecordBatch {
 	b.input = 0
 	return b.rows.Flush(b.o.Allocator)
-}
-
-// ReadJSON reads JSON lines: one object on each line, in UTF-8, or in UTF-16 with a byte order mark. [JSONBuilder] has
-// the rules, and a nil schema is inferred. A batch is valid until the next iteration. Iteration stops at the first
-// error, which is a [*LineError] for a bad line. Input without rows gives no batch.
-func ReadJSON(r io.Reader, s *arrow.Schema, o JSONOptions) iter.Seq2[arrow.RecordBatch, error] {
-	return func(yield func(arrow.RecordBatch, error) bool) {
-		b, err := NewJSONBuilder(s, o)
-		if err == nil {
-			err = b.read(r, func() bool {
-				batch := b.NewBatch()
-				defer batch.Release()
-				return yield(batch, nil)
-			})
-		}
-		if err != nil {
-			yield(nil, err)
-		}
-	}
-}
-
-// InferJSON reads all lines, and returns the columns of known, which may be nil, and those that AddColumns would add.
-// [ReadJSON] decides a type by the first batch that has the column. InferJSON decides it by all lines.
-func InferJSON(r io.Reader, known *arrow.Schema, o JSONOptions) (*arrow.Schema, error) {
-	o.AddColumns = true
-	b, err := NewJSONBuilder(known, o)
-	if err != nil {
-		return nil, err
-	}
-	if err := b.Infer(r); err != nil {
-		return nil, err
-	}
-	return b.Schema(), nil
-}
-
-// Infer reads all lines for their types alone, and leaves the builder without rows. To find the columns of several
-// files, call it for each, and then call Schema. Lines count from 1 in each call.
-func (b *JSONBuilder) Infer(r io.Reader) error {
-	b.lines = 0
-	return b.read(r, func() bool {
-		b.rows.Discard()
-		b.input = 0
-		return true
-	})
-}
-
-// read adds all lines. It calls flush to empty the builder, and stops if flush returns false.
-func (b *JSONBuilder) read(from io.Reader, flush func() bool) error {
-	r := bufio.NewReaderSize(rowbuild.ToUTF8(from, encoding.Nop), 64<<10)
-	var long []byte // a line that is longer than the buffer
-	for end := false; !end; {
-		line, err := r.ReadSlice('\n')
-		if err == bufio.ErrBufferFull {
-			long = append(long[:0], line...)
-			for err == bufio.ErrBufferFull && (len(long) <= b.o.MaxLineBytes+1 || b.o.OnBadLine != nil) {
-				line, err = r.ReadSlice('\n')
-				if len(long) <= b.o.MaxLineBytes+1 {
-					long = append(long, line...)
-				}
-			}
-			line = long
-		}
-		end = err == io.EOF
-		if err != nil && !end && err != bufio.ErrBufferFull {
-			return fmt.Errorf("reading line %d: %w", b.lines+1, err)
-		}
-		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
-		if err = b.Add(line); err == ErrFull {
-			if !flush() {
-				return nil
-			}
-			err = b.Add(line)
-		}
-		if bad, ok := err.(*LineError); ok && b.o.OnBadLine != nil {
-			err = b.o.OnBadLine(bad)
-		}
-		if err != nil {
-			return err
-		}
-		full := b.Len() >= b.o.BatchRows || b.input >= batchBytes || b.Len()%64 == 0 && b.Size() >= batchBytes
-		if (full || end) && b.Len() > 0 && !flush() {
-			return nil
-		}
-	}
-	return nil
 }
 
 // fieldsOf returns the Delta fields of an Arrow schema, which may be nil.
