@@ -33,17 +33,19 @@ type constraint struct {
 	violation *predicate.Predicate
 	program   *vectorized.Program // of the violation
 	// compiled returns the violation for the rows that the program leaves. Most constraints never need it.
-	compiled func() *lanes.Expression
-	metBy    *expression // whose values need no check; nil if there is none
+	compiled  func() *lanes.Expression
+	generates *expression // of the generated column that it checks; otherwise nil
 }
 
 // An expression gives the value of a column to rows that lack it.
 type expression struct {
+	position   int // of its column in Table.columns
 	sql        string
 	columns    []*schema.Column
 	compiled   *lanes.Expression
 	exact      bool // see isExact
 	readsClock bool
+	readsChar  bool  // a source is char(n): see withoutPadding
 	err        error // why it can't be evaluated. That only matters to rows that lack the column
 }
 
@@ -67,6 +69,7 @@ func newRules(t *Table, zone *time.Location) (*rules, error) {
 	for i, f := range t.columns {
 		if hasExpression(f) {
 			r.expressions[i] = r.newExpression(f)
+			r.expressions[i].position = i
 		}
 	}
 	return r, r.addConstraintsOf(t.schema.Fields, "")
@@ -125,6 +128,13 @@ func (r *rules) compile(e *expression, declared *schema.Field) error {
 	if err := checkEvaluable(bound); err != nil {
 		return err
 	}
+	e.readsChar = slices.ContainsFunc(predicate.ColumnsOf(bound), func(c *schema.Column) bool { return c.Field.Char > 0 })
+	if e.readsChar {
+		unpadded := &schema.Table{Fields: withoutPadding(r.table.schema.Fields)}
+		if bound, err = predicate.BindValue(&predicate.Cast{X: parsed, To: declared.Type}, unpadded, r.env); err != nil {
+			return err
+		}
+	}
 	e.columns = predicate.ColumnsOf(bound)
 	e.compiled = lanes.Compile(bound, &r.env)
 	e.exact = r.isExact(parsed, declared)
@@ -167,8 +177,8 @@ func (r *rules) addConstraintsOf(fields []*schema.Field, path string) error {
 				return holds
 			}
 			c := constraint{column: name, text: "the generated column's expression:"}
-			if e := r.expressions[indexOf(r.table.columns, f.Name)]; path == "" && e != nil && e.exact {
-				c.metBy = e
+			if path == "" {
+				c.generates = r.expressions[indexOf(r.table.columns, f.Name)]
 			}
 			if err := r.addStored(c, sql, condition); err != nil {
 				return err

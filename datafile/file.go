@@ -74,7 +74,7 @@ func (t *Table) writtenRecords(batch arrow.RecordBatch) (*records, error) {
 			return nil, rowError(-1, lacksExpression).inField(t.columns[i].Name)
 		}
 	}
-	if err := t.completeAndCheck(r, zeroed.Allocator(nil)); err != nil {
+	if err := t.completeAndCheck(r, nil, zeroed.Allocator(nil)); err != nil {
 		return nil, err
 	}
 	return t.records(r), nil

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -17,7 +18,8 @@ import (
 // All rows pass one gate before they are written or described, in three steps:
 //
 //	convert   the batch's columns get the stored form (gate_convert.go)
-//	complete  the columns that the batch lacks get NULL, their default or their generated value (gate_fill.go)
+//	complete  the values that the rows lack become NULL or their default (gate_fill.go), or are generated
+//	          (gate_generate.go)
 //	check     the rules are checked on exactly what will be stored (gate_check.go, gate_constraints.go)
 
 // A RowError says why rows don't fit the table, and names the column and, if there is one, the row.
@@ -96,7 +98,10 @@ func CheckBatch(batch arrow.RecordBatch) (err error) {
 type storedRows struct {
 	len      int
 	columns  []arrow.Array // parallel to Table.columns; nil for a column that the rows lack
-	computed []*expression // of the generated columns that the gate has computed
+	computed []*expression // of the generated columns in which the gate has computed or kept all values
+
+	missing map[int]datacolumn.RowSet // by column: the rows that lack it, although the batch has it
+	kept    map[int]datacolumn.RowSet // by generated column: the rows that keep the value of the row that they replace
 }
 
 func (r *storedRows) release() { datacolumn.Release(r.columns) }
@@ -119,8 +124,9 @@ type conformed struct {
 // so call it only to look at the stored values, or to learn about a bad row early.
 //
 // The result has the schema of [Table.ArrowSchema]. Columns that the batch lacks have NULL, their default or their
-// generated value. An empty string in a partition column is NULL, as in the log. Everything below a NULL is NULL.
-// Arrays that have this form already are not copied. mem may be nil. The caller releases the result.
+// generated value, and so have those that single JSON objects lack. An empty string in a partition column is NULL, as
+// in the log. Everything below a NULL is NULL. Arrays that have this form already are not copied. mem may be nil. The
+// caller releases the result.
 func (t *Table) Conform(batch arrow.RecordBatch, mem memory.Allocator) (arrow.RecordBatch, error) {
 	r, err := t.conform(batch, zeroed.Allocator(mem))
 	if err != nil {
@@ -137,23 +143,28 @@ func (t *Table) conform(batch arrow.RecordBatch, mem memory.Allocator) (*storedR
 		}
 		return &storedRows{len: int(c.NumRows()), columns: slices.Clone(c.Columns())}, nil
 	}
-	r, err := t.convert(batch, converter{mem: mem, accepts: sameKind})
+	return t.conformReplacing(batch, nil, mem)
+}
+
+// conformReplacing is like conform for rows that may replace others. old may be nil.
+func (t *Table) conformReplacing(batch arrow.RecordBatch, old *oldRows, mem memory.Allocator) (*storedRows, error) {
+	r, err := t.convertNew(batch, mem)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.completeAndCheck(r, mem); err != nil {
+	if err := t.completeAndCheck(r, old, mem); err != nil {
 		r.release()
 		return nil, err
 	}
 	return r, nil
 }
 
-func (t *Table) completeAndCheck(r *storedRows, mem memory.Allocator) error {
+func (t *Table) completeAndCheck(r *storedRows, old *oldRows, mem memory.Allocator) error {
 	rules, err := t.rules.current()
 	if err != nil {
 		return err
 	}
-	if err := t.complete(r, rules, mem); err != nil {
+	if err := t.complete(r, old, rules, mem); err != nil {
 		return err
 	}
 	return t.check(r, rules)
@@ -177,17 +188,17 @@ func (t *Table) Convert(batch arrow.RecordBatch, mem memory.Allocator) (arrow.Re
 	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, int64(r.len)), nil
 }
 
-// Updated is like [Table.Conform] for rows that replace old ones, which [Table.Read] has returned. Columns that changed
-// lacks keep their values. A generated column follows its sources, unless changed gives it a new value. A new value of
-// an identity column is an error.
+// Updated is like [Table.Conform] for rows that replace old ones, which [Table.Read] has returned. Values that changed
+// lacks stay as they are. A generated column follows its sources if they change, unless changed gives it a new value.
+// A new value of an identity column is an error.
 func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (arrow.RecordBatch, error) {
-	c := converter{mem: zeroed.Allocator(mem), accepts: sameKind}
-	before, err := t.convert(old, c)
+	mem = zeroed.Allocator(mem)
+	before, err := t.convertNew(old, mem)
 	if err != nil {
 		return nil, err
 	}
 	defer before.release()
-	after, err := t.convert(changed, c)
+	after, err := t.convertNew(changed, mem)
 	if err != nil {
 		return nil, err
 	}
@@ -196,26 +207,21 @@ func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (a
 		return nil,
 			errors.New("an update needs all columns of the old rows, and one new row for each of them")
 	}
+	all := bitset.Range(0, after.len)
 	for i, f := range t.columns {
-		if after.columns[i] == nil {
-			before.columns[i].Retain()
-			after.columns[i] = before.columns[i]
+		if err := after.fill(i, after.lacking(i), before.columns[i], mem); err != nil {
+			return nil, err
 		}
-		if !isIdentity(f) {
-			continue
-		}
-		if row := differences(before.columns[i], after.columns[i], f.Type).Next(0); row >= 0 {
-			return nil, rowError(int(row), "an identity column can't be updated").inField(f.Name)
+		switch {
+		case isIdentity(f):
+			if row := differences(before.columns[i], after.columns[i], f.Type).Next(0); row >= 0 {
+				return nil, rowError(int(row), "an identity column can't be updated").inField(f.Name)
+			}
+		case isGenerated(f) && t.rules != nil:
+			after.setMissing(i, without(all, differences(before.columns[i], after.columns[i], f.Type)))
 		}
 	}
-	rules, err := t.rules.current()
-	if err == nil {
-		err = t.regenerate(before, after, rules, c.mem)
-	}
-	if err == nil {
-		err = t.check(after, rules)
-	}
-	if err != nil {
+	if err := t.completeAndCheck(after, &oldRows{before, all}, mem); err != nil {
 		return nil, err
 	}
 	return &conformed{array.NewRecordBatch(t.arrow, after.columns, int64(after.len)), t}, nil

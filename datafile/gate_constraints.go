@@ -22,11 +22,12 @@ var freeScratch = sync.Pool{New: func() any { return new(vectorized.Scratch) }}
 // checkConstraints returns an error about the first row that violates a constraint.
 func (t *Table) checkConstraints(r *storedRows, rules *rules) error {
 	for _, c := range rules.constraints {
-		if slices.Contains(r.computed, c.metBy) {
+		if slices.Contains(r.computed, c.generates) && c.generates.exact {
 			continue
 		}
+		exempt := t.exempt(c, r, rules)
 		for from := 0; from < r.len; from += colstats.MaxBatchLen {
-			if err := t.checkConstraint(c, r, from, min(from+colstats.MaxBatchLen, r.len)); err != nil {
+			if err := t.checkConstraint(c, r, exempt, from, min(from+colstats.MaxBatchLen, r.len)); err != nil {
 				return err
 			}
 		}
@@ -36,7 +37,7 @@ func (t *Table) checkConstraints(r *storedRows, rules *rules) error {
 
 // checkConstraint checks a range of rows. The program excludes nearly all of them. The column evaluator decides the
 // others, and leaves the doubtful ones to the scalar evaluator.
-func (t *Table) checkConstraint(c *constraint, r *storedRows, from, to int) error {
+func (t *Table) checkConstraint(c *constraint, r *storedRows, exempt datacolumn.RowSet, from, to int) error {
 	rows := t.row(r, c.violation.Columns(), from, to)
 	defer datacolumn.Release(rows.Arrays)
 	layout := c.program.Layout()
@@ -64,11 +65,16 @@ func (t *Table) checkConstraint(c *constraint, r *storedRows, from, to int) erro
 	for word := range suspects {
 		suspects[word] |= doubt[word]
 	}
+	suspects = without(suspects, bitset.Slice(exempt, from, to))
 	for rows.Index = range bitset.Each(suspects) { // the first row that isn't doubtful ends the loop
 		violated, err := c.violation.Eval(rows)
 		if err != nil || !violated.Null && violated.I != 0 {
 			row := int64(from + rows.Index)
-			return &RowError{Row: row, Column: c.column, Reason: "the row violates " + c.text, Err: err}
+			reason := "the row violates " + c.text
+			if c.generates != nil && err == nil && !slices.Contains(r.computed, c.generates) {
+				reason += "; leave the column out, and the table computes it"
+			}
+			return &RowError{Row: row, Column: c.column, Reason: reason, Err: err}
 		}
 	}
 	return nil

@@ -7,9 +7,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
-	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
-	"github.com/deltaskip/deltaskip/internal/value/cell"
-	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -45,38 +42,115 @@ func (t *Table) names(wanted func(*schema.Field) bool) (names []string) {
 	return names
 }
 
-// complete adds the columns that the rows lack. A mover takes its partition values from the log, so it needs none.
-func (t *Table) complete(r *storedRows, rules *rules, mem memory.Allocator) error {
+// convertNew is like convert, and also notes the values that single rows lack. The stored form has no such marks.
+func (t *Table) convertNew(batch arrow.RecordBatch, mem memory.Allocator) (*storedRows, error) {
+	r, err := t.convert(batch, converter{mem: mem, accepts: sameKind})
+	if err != nil {
+		return nil, err
+	}
+	for c, given := range batch.Columns() {
+		if !datacolumn.HasMarks(given) {
+			continue
+		}
+		if i := indexOf(t.columns, batch.ColumnName(c)); i >= 0 {
+			r.setMissing(i, datacolumn.Missing(given))
+			r.set(i, datacolumn.WithoutMarks(r.columns[i]))
+		}
+	}
+	return r, nil
+}
+
+func (r *storedRows) setMissing(i int, rows datacolumn.RowSet) {
+	if r.missing == nil {
+		r.missing = map[int]datacolumn.RowSet{}
+	}
+	r.missing[i] = rows
+}
+
+// lacks reports whether the batch or one of its rows lacks column i.
+func (r *storedRows) lacks(i int) bool { return r.columns[i] == nil || bitset.Any(r.missing[i]) }
+
+// lacking returns the rows that lack column i. It may return nil for none.
+func (r *storedRows) lacking(i int) datacolumn.RowSet {
+	if r.columns[i] == nil {
+		return bitset.Range(0, r.len)
+	}
+	return r.missing[i]
+}
+
+// fill gives some rows the values that an array has at their positions, in column i. If the batch lacks the column, all
+// rows get them. Then no row counts as lacking the column.
+func (r *storedRows) fill(i int, rows datacolumn.RowSet, values arrow.Array, mem memory.Allocator) error {
+	delete(r.missing, i)
+	switch n := int(rows.Count()); {
+	case r.columns[i] == nil || n == r.len:
+		values.Retain()
+		r.set(i, values)
+		return nil
+	case n == 0:
+		return nil
+	}
+	both, err := array.Concatenate([]arrow.Array{r.columns[i], values}, mem)
+	if err != nil {
+		return err
+	}
+	defer both.Release()
+	positions := appendRange(nil, 0, r.len)
+	for row := range bitset.Each(rows) {
+		positions[row] += r.len
+	}
+	taken, err := datacolumn.Take(both, positions, mem)
+	if err != nil {
+		return err
+	}
+	defer taken.Release()
+	r.set(i, datacolumn.Relabel(taken, values.DataType()))
+	return nil
+}
+
+// complete adds the values that the rows lack. A mover takes its partition values from the log, so it needs none. old
+// may be nil.
+func (t *Table) complete(r *storedRows, old *oldRows, rules *rules, mem memory.Allocator) error {
 	var generated []int // they come last, because they may use the other columns
 	for i, f := range t.columns {
 		switch {
-		case r.columns[i] != nil || t.moves && t.isPartition(i) && indexOf(t.files, f.Name) < 0:
+		case isGenerated(f) && rules != nil:
+			generated = append(generated, i)
+		case !r.lacks(i) || t.moves && t.isPartition(i) && indexOf(t.files, f.Name) < 0:
 		case hasExpression(f) && rules == nil:
 			return rowError(-1, lacksExpression).inField(f.Name)
-		case isGenerated(f):
-			generated = append(generated, i)
 		case hasExpression(f):
-			var err error
-			if r.columns[i], err = t.evaluate(i, r, rules, mem); err != nil {
+			if err := t.fillDefault(i, r, rules, mem); err != nil {
 				return err
 			}
 		case isIdentity(f) && r.len > 0:
-			return rowError(-1, "the batch lacks the identity column, for which only other writers generate values").
-				inField(f.Name)
+			return rowError(r.firstLacking(i),
+				"the batch lacks the identity column, for which only other writers generate values").inField(f.Name)
 		case !f.Nullable && r.len > 0:
-			return rowError(-1, "the batch lacks the column, which is NOT NULL").inField(f.Name)
-		default:
+			return rowError(r.firstLacking(i), "the batch lacks the column, which is NOT NULL").inField(f.Name)
+		case r.columns[i] == nil:
 			r.columns[i] = array.MakeArrayOfNull(mem, t.arrow.Field(i).Type, r.len)
 		}
 	}
 	for _, i := range generated {
-		var err error
-		if r.columns[i], err = t.evaluate(i, r, rules, mem); err != nil {
+		if err := t.generate(i, r, old, rules, mem); err != nil {
 			return err
 		}
-		r.computed = append(r.computed, rules.expressions[i])
 	}
 	return nil
+}
+
+// firstLacking returns the first row that lacks column i, or -1 if the whole batch lacks it.
+func (r *storedRows) firstLacking(i int) int { return int(r.missing[i].Next(0)) }
+
+// fillDefault gives the default of column i to the rows that lack the column.
+func (t *Table) fillDefault(i int, r *storedRows, rules *rules, mem memory.Allocator) error {
+	defaults, err := t.evaluate(i, r, rules, mem)
+	if err != nil {
+		return err
+	}
+	defer defaults.Release()
+	return r.fill(i, r.lacking(i), defaults, mem)
 }
 
 // evaluate returns the generated or default values of column i. The caller releases them.
@@ -104,93 +178,4 @@ func (t *Table) evaluate(i int, r *storedRows, rules *rules, mem memory.Allocato
 		return emptyToNull(built, mem), nil
 	}
 	return datacolumn.Relabel(built, t.arrow.Field(i).Type), nil
-}
-
-// regenerate computes the generated columns of updated rows again.
-func (t *Table) regenerate(before, after *storedRows, rules *rules, mem memory.Allocator) error {
-	for i, f := range t.columns {
-		if rules == nil || !isGenerated(f) {
-			continue
-		}
-		computed, err := t.evaluate(i, after, rules, mem)
-		if err != nil {
-			return err
-		}
-		given := after.columns[i]
-		defer given.Release()
-		after.columns[i] = computed
-		after.computed = append(after.computed, rules.expressions[i])
-		if err := t.checkReplaced(i, given, computed, before, rules, mem); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkReplaced returns an error unless the computed values of generated column i may replace the given ones.
-func (t *Table) checkReplaced(
-	i int, given, computed arrow.Array, before *storedRows, rules *rules, mem memory.Allocator,
-) error {
-	f, e := t.columns[i], rules.expressions[i]
-	replaced := differences(given, computed, f.Type)
-	if !bitset.Any(replaced) {
-		return nil
-	}
-	edited := differences(given, before.columns[i], f.Type)
-	var foreign datacolumn.RowSet // the given value doesn't follow from the old row
-	for row := range bitset.Each(replaced) {
-		if bitset.Has(edited, row) {
-			return rowError(row,
-				"the new value differs from the generated column's expression %s: leave the column as it is",
-				e.sql).inField(f.Name)
-		}
-		if foreign == nil && !e.readsClock {
-			computedBefore, err := t.evaluate(i, before, rules, mem)
-			if err != nil {
-				return err
-			}
-			foreign = differences(given, computedBefore, f.Type)
-			computedBefore.Release()
-		}
-		// The row's writer had another time zone. A value computed in ours would hide the row from that writer's
-		// queries.
-		if bitset.Has(foreign, row) {
-			return rowError(row,
-				"the stored value differs from the generated column's expression %s in time zone %s: "+
-					"set the zone of the table's writers in the options", e.sql, rules.env.Zone).inField(f.Name)
-		}
-	}
-	return nil
-}
-
-// differences returns the positions at which two arrays of type t fail [sameValue].
-func differences(a, b arrow.Array, t schema.Type) datacolumn.RowSet {
-	n := a.Len()
-	different := bitset.New(n)
-	if a.Data() == b.Data() {
-		return different
-	}
-	doubt := bitset.Range(0, n)
-	if predicate.Comparable(t) {
-		left := &predicate.Column{Col: &schema.Column{Path: []string{"a"}, Type: t, Nullable: true}}
-		right := &predicate.Column{Col: &schema.Column{Path: []string{"b"}, Type: t, Nullable: true}}
-		differ := &predicate.Not{X: &predicate.Compare{Op: predicate.NullSafe, L: left, R: right}}
-		rows := &cell.Row{Columns: []*schema.Column{left.Col, right.Col}, Arrays: []arrow.Array{a, b}}
-		lanes.Compile(differ, &predicate.Env{}).Match(different, doubt, bitset.Range(0, n), rows)
-	}
-	for i := range bitset.Each(doubt) {
-		bitset.SetIf(different, i, !sameValue(a, b, t, i))
-	}
-	return different
-}
-
-// sameValue reports whether two arrays of type t have the same value at position i. NULL equals NULL.
-func sameValue(a, b arrow.Array, t schema.Type, i int) bool {
-	switch {
-	case a.IsNull(i) || b.IsNull(i):
-		return a.IsNull(i) == b.IsNull(i)
-	case t.Nested != nil:
-		return array.SliceEqual(a, int64(i), int64(i+1), b, int64(i), int64(i+1))
-	}
-	return cell.At(a, t, i).Compare(cell.At(b, t, i)) == 0
 }

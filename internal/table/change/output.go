@@ -76,7 +76,8 @@ func (x *execution) writeRest(ctx context.Context, files []File) (err error) {
 	return err
 }
 
-// A batchSink takes new rows. If they are [*datafile.Rows], they keep their row ids.
+// A batchSink takes new rows that have passed the table's rules. It doesn't check them again, because a row may keep a
+// generated value that only its old row justifies. If they are [*datafile.Rows], they keep their row ids.
 type batchSink = func(arrow.RecordBatch) error
 
 // insert writes the rows that produce passes to its argument.
@@ -90,11 +91,7 @@ func (x *execution) insert(ctx context.Context, produce func(batchSink) error) (
 	result := insertedFiles{written: true}
 	err := produce(func(batch arrow.RecordBatch) error {
 		if w == nil {
-			table, err := x.view.forInserts()
-			if err != nil {
-				return err
-			}
-			w = table.NewWriter(ctx, x.store, x.o.Files)
+			w = x.view.Files.NewWriter(ctx, x.store, x.o.Files)
 		}
 		rows, ok := batch.(*datafile.Rows)
 		if !ok {

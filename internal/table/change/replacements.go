@@ -52,7 +52,7 @@ func (b *replacementBuffer) add(rows *datafile.Rows) error {
 	if b.bytes += kept.Bytes(); b.bytes <= maxBufferedByFile {
 		return nil
 	}
-	table, err := b.x.view.forUpdates()
+	table, err := b.x.tableForReplacements()
 	if err != nil {
 		return err
 	}
@@ -61,6 +61,15 @@ func (b *replacementBuffer) add(rows *datafile.Rows) error {
 	releaseRows(b.rows)
 	b.rows, b.bytes = nil, 0
 	return err
+}
+
+// tableForReplacements returns the table that writes replacements. Those of an update have passed the table's rules, as
+// for a [batchSink].
+func (x *execution) tableForReplacements() (*datafile.Table, error) {
+	if x.work.update != nil {
+		return x.view.Files, nil
+	}
+	return x.view.forUpdates()
 }
 
 // keep returns rows that stay as they are when the call of replace has returned.
@@ -184,7 +193,7 @@ func (x *execution) writeCommon(ctx context.Context, edits []*fileEdit) ([]*acti
 	if len(edits) == 0 {
 		return nil, nil
 	}
-	table, err := x.view.forUpdates()
+	table, err := x.tableForReplacements()
 	if err != nil {
 		return nil, err
 	}

@@ -69,9 +69,9 @@ func (s *Sandbox) Version() live.Version { return live.VersionOf(&s.txn) }
 
 // Append adds rows, and reads none.
 func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Options) error {
-	insert := func(_ context.Context, _ *View, write func(arrow.RecordBatch) error) error {
+	insert := func(_ context.Context, v *View, write batchSink) error {
 		for _, batch := range batches {
-			if err := write(batch); err != nil {
+			if err := writeChecked(v, batch, o, write); err != nil {
 				return err
 			}
 		}
@@ -79,6 +79,20 @@ func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Opt
 	}
 	_, err := execute(ctx, s.Target(), o, func(*View) (Work, error) { return Work{Insert: insert}, nil })
 	return err
+}
+
+// writeChecked writes new rows if they pass the table's rules.
+func writeChecked(v *View, batch arrow.RecordBatch, o Options, write batchSink) error {
+	table, err := v.forInserts()
+	if err != nil {
+		return err
+	}
+	stored, err := table.Conform(batch, o.Files.Allocator)
+	if err != nil {
+		return err
+	}
+	defer stored.Release()
+	return write(stored)
 }
 
 // read records reads, and returns the files of the sandbox that they may match. need may be nil.
