@@ -2,6 +2,7 @@ package deltaskip
 
 import (
 	"context"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -48,9 +49,9 @@ func (t *Table) Update(
 
 // UpdateWith changes the rows for which a predicate is TRUE, in one commit. It calls set with batches of these rows, in
 // the table's schema. The batch that set returns has a row for each of them, in the same order. Columns that it lacks
-// keep their values, except that generated columns follow their sources. set borrows its argument, and may return it if
-// nothing changes. UpdateWith releases any other result. If other writers have committed meanwhile, set may be called
-// again for some of the rows, also after it has returned an error. It is never called by two goroutines at once.
+// keep their values, except that a generated column follows a changed source. set borrows its argument, and may return
+// it if nothing changes. UpdateWith releases any other result. If other writers have committed meanwhile, set may be
+// called again for some of the rows, also after it has returned an error. It is never called by two goroutines at once.
 //
 // Rows that don't fit the table are an error, as in [Table.AppendWith]. So is a new struct that lacks a field in which
 // the row has a value. Otherwise UpdateWith behaves like [Table.DeleteWith].
@@ -120,8 +121,12 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // are found by statistics. If the table declares its key (property deltaskip.keys), only the pages that may have the
 // keys are read. Otherwise the keys of these files are read once, and stay in memory within [Options].MaxCacheBytes.
 //
-// If the batch lacks a column, or a field of a struct, and a replaced row would lose a value there, the error is a
-// [*RowError]. Set Partial to keep such values, or EraseMissing to erase them.
+// If a row lacks a column, or a field of a struct, and the replaced row would lose a value there, the error is a
+// [*RowError]. Set Partial to keep such values, or EraseMissing to erase them. A row lacks what the type of the batch
+// lacks, and the keys that it lacked as JSON.
+//
+// Unless the keys include the table's declared key, a row that would replace several rows, or one with another declared
+// key, is a [*KeyError]. Set ReplaceAllMatches to allow that.
 //
 // Small upserts and deletes by keys that wait at the same time become one version, with the result of running them in
 // order of arrival. So many goroutines may each upsert one row. A call runs by itself if it has more than 10,000 rows
@@ -139,6 +144,10 @@ func (t *Table) UpsertWith(
 	defer t.enter().Leave(ctx)
 	return t.queue.Upsert(ctx, o, batch)
 }
+
+// CompareBytes is a CompareText for [UpsertOptions] that orders strings by their bytes. It suits codes of one width,
+// such as ULIDs.
+func CompareBytes(a, b string) (int, error) { return strings.Compare(a, b), nil }
 
 // DeleteKeys deletes the rows that have one of the keys, in one commit. The columns of the batch are the key columns,
 // by their names in the table. For thousands of keys this is faster than [Table.Delete] with a predicate.

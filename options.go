@@ -47,21 +47,22 @@ type ChangeOptions = params.Options
 
 // UpsertOptions say which rows of the table the rows of a batch replace. [params.UpsertOptions] has the details.
 //
-//	Keys           []string  columns that identify a row in the whole table; required
-//	OrderBy        string    column whose largest value wins among rows with one key
-//	CompareText    func      orders the values of OrderBy if they are strings; by default, their bytes do
-//	Deleted        string    boolean column: where it is TRUE, the row is deleted; it isn't stored
-//	KeepNewer      bool      leave rows alone whose OrderBy is larger than in the batch
-//	KeepUnchanged  bool      leave rows alone that have the same values
-//	InsertNullKeys bool      insert rows whose key has a NULL, instead of rejecting them
-//	InsertOnly     bool      only insert the keys that the table lacks
-//	UpdateOnly     bool      only replace the keys that the table has
-//	Partial        bool      change only the columns and fields that the batch has
-//	EraseMissing   bool      let replaced rows lose the values of columns and fields that the batch lacks
-//	Unchanged      string    column that lists, for each row, the columns that keep their values
-//	AddColumns     bool      add the columns that the table lacks
-//	Actions        []Action  committed with the rows, such as a Txn
-//	Options                  embedded ChangeOptions; its Actions are committed, too
+//	Keys              []string  columns that identify a row in the whole table; required
+//	ReplaceAllMatches bool      let a row replace several, or one with another declared key
+//	OrderBy           string    column whose largest value wins among rows with one key
+//	CompareText       func      orders strings of OrderBy that are no numbers or times, such as CompareBytes
+//	Deleted           string    boolean column: where it is TRUE, the row is deleted; it isn't stored
+//	KeepNewer         bool      leave rows alone whose OrderBy is larger than in the batch
+//	KeepUnchanged     bool      leave rows alone that have the same values
+//	InsertNullKeys    bool      insert rows whose key has a NULL, instead of rejecting them
+//	InsertOnly        bool      only insert the keys that the table lacks
+//	UpdateOnly        bool      only replace the keys that the table has
+//	Partial           bool      change only the columns and fields that a row has
+//	EraseMissing      bool      let replaced rows lose the values of columns and fields that a row lacks
+//	Unchanged         string    column that lists, for each row, the columns that keep their values
+//	AddColumns        bool      add the columns that the table lacks
+//	Actions           []Action  committed with the rows, such as a Txn
+//	Options                     embedded ChangeOptions; its Actions are committed, too
 type UpsertOptions = params.UpsertOptions
 
 // CompactOptions control how files are compacted. [params.CompactOptions] has the details.

@@ -48,7 +48,7 @@ func CreateFor[T any](ctx context.Context, store Store, d Definition, o Options)
 	if t, err = Open(ctx, store, o); err != nil {
 		return nil, err
 	}
-	err = withBatch(ctx, t, inserting[T](nil), nil, func(none arrow.RecordBatch) error {
+	err = withBatch(ctx, t, converting[T](nil), nil, func(none arrow.RecordBatch) error {
 		return definition.Check(t.Head().Metadata, none.Schema(), d)
 	})
 	if e, ok := errors.AsType[*RowError](err); ok {
@@ -149,7 +149,7 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 		return committed, asRowError(err)
 	}
 	var committed Committed
-	err := withBatch(ctx, t, inserting(rows), o.Actions, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, converting(rows), o.Actions, func(batch arrow.RecordBatch) (err error) {
 		committed, err = t.AppendWith(ctx, o, batch)
 		return err
 	})
@@ -159,8 +159,7 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 // UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so it fails if a
 // replaced row would lose a value in a column or a field that T lacks.
 //
-// If a value of type any or json.RawMessage goes to a struct, the same holds for a field that no row has in its JSON.
-// A field that some rows have is NULL in the others.
+// If a value of type any or json.RawMessage goes to a struct, the same holds for each field that its JSON lacks.
 func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) (ChangeResult, error) {
 	return UpsertRowsWith(ctx, t, UpsertOptions{Keys: keys}, rows)
 }
@@ -169,7 +168,7 @@ func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) 
 // values.
 func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows []T) (ChangeResult, error) {
 	var result ChangeResult
-	err := withBatch(ctx, t, replacing(rows), o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
+	err := withBatch(ctx, t, converting(rows), o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
 		result, err = t.UpsertWith(ctx, o, batch)
 		return err
 	})
@@ -184,7 +183,7 @@ func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows 
 //	result, err := table.Update(ctx, "status = 'new'", deltaskip.Set(struct{ Status string }{"paid"}))
 func Set[T any](values T) func(arrow.RecordBatch) (arrow.RecordBatch, error) {
 	return func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
-		row, err := replacing([]T{values})(old.Schema())
+		row, err := records.BatchFor([]T{values}, old.Schema())
 		if err != nil {
 			return nil, asRowError(err)
 		}
@@ -196,15 +195,8 @@ func Set[T any](values T) func(arrow.RecordBatch) (arrow.RecordBatch, error) {
 // A conversion converts some structs to the columns of a table.
 type conversion func(table *arrow.Schema) (arrow.RecordBatch, error)
 
-// inserting returns the conversion for new rows.
-func inserting[T any](rows []T) conversion {
+func converting[T any](rows []T) conversion {
 	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return records.BatchFor(rows, table) }
-}
-
-// replacing returns the conversion for rows that replace others. Its batch lacks the fields that JSON values lack, so
-// that these fields don't pass for explicit NULLs.
-func replacing[T any](rows []T) conversion {
-	return func(table *arrow.Schema) (arrow.RecordBatch, error) { return records.ReplacingBatch(rows, table) }
 }
 
 // withBatch converts structs to the columns of a table, and calls use with them. The names and types of the batch come
@@ -286,7 +278,7 @@ func ScanRowsIn[T any](ctx context.Context, tx *Tx, q Query) iter.Seq2[T, error]
 
 // AppendRowsIn is [AppendRows] within a transaction.
 func AppendRowsIn[T any](ctx context.Context, tx *Tx, rows []T) error {
-	batch, err := batchIn(tx, inserting(rows))
+	batch, err := batchIn(tx, converting(rows))
 	if err != nil {
 		return err
 	}
@@ -296,7 +288,7 @@ func AppendRowsIn[T any](ctx context.Context, tx *Tx, rows []T) error {
 
 // UpsertRowsIn is [UpsertRowsWith] within a transaction.
 func UpsertRowsIn[T any](ctx context.Context, tx *Tx, o UpsertOptions, rows []T) (ChangeResult, error) {
-	batch, err := batchIn(tx, replacing(rows))
+	batch, err := batchIn(tx, converting(rows))
 	if err != nil {
 		return ChangeResult{}, err
 	}

@@ -38,14 +38,22 @@ type Options struct {
 
 // UpsertOptions say which rows of a table the rows of a batch replace.
 type UpsertOptions struct {
-	// Keys are the columns that identify a row, by their names in the table.
+	// Keys are the columns that identify a row, by their names in the table. Unless they include the table's declared
+	// key, a new row may replace only one row, and only one with the same declared key. Otherwise the upsert fails with
+	// a [*KeyError].
 	Keys []string
+	// ReplaceAllMatches lets a new row replace all rows with its Keys, whatever their declared keys. It serves to remove
+	// duplicates, or to change a declared key by way of another column.
+	ReplaceAllMatches bool
 	// OrderBy is the column of the batch that decides between rows with the same key: the largest value wins. NULL is
 	// the smallest value, and of equal values the last one wins. Without OrderBy, two rows with the same key are an
 	// error. The table may lack the column. Then it isn't written.
+	//
+	// Two strings are ordered if both are numbers, or both are times as in ISO 8601. An empty one is smaller than any
+	// other. Other strings are an error, unless they are equal or CompareText orders them.
 	OrderBy string
-	// CompareText orders two values of OrderBy, if they are strings that stand for times or numbers. Its result is as
-	// for strings.Compare, which nil stands for. Its error fails the upsert. Several goroutines may call it at once.
+	// CompareText orders two strings of OrderBy in place of that rule: deltaskip.CompareBytes takes them for text. Its
+	// result is as for strings.Compare. Its error fails the upsert. Several goroutines may call it at once.
 	CompareText func(a, b string) (int, error)
 	// Deleted is a boolean column of the batch. Where it is TRUE, the row with this key is deleted, and none is
 	// inserted. The column isn't written.
@@ -65,9 +73,9 @@ type UpsertOptions struct {
 	// keeps an unknown key from becoming a half-empty row. Result.RowsUpdated tells how many keys were found.
 	UpdateOnly bool
 	// Partial changes only the columns that the batch has. In the others, a row keeps its values, and a new row gets
-	// NULL or the default. Generated columns follow their sources. Identity columns keep their values even without
-	// Partial, unless the batch has one that isn't NULL. A struct also keeps the fields that the batch lacks, unless it
-	// is in a list or a map.
+	// NULL or the default. Generated columns follow their sources if these change. Identity columns keep their values
+	// even without Partial, unless the batch has one that isn't NULL. A struct also keeps the fields that the batch
+	// lacks, unless it is in a list or a map. If package records has made the batch of JSON, this holds for each row.
 	Partial bool
 	// EraseMissing lets a replaced row lose its values in the columns and the fields of structs that the batch lacks.
 	// They get NULL or their default. Without it, such a row is an error, unless it loses nothing. With Partial, it

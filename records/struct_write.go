@@ -16,7 +16,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
-	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/internal/value/govalue"
 	"github.com/deltaskip/deltaskip/internal/value/javatext"
@@ -55,16 +54,12 @@ func Batch[T any](rows []T) (arrow.RecordBatch, error) { return BatchFor(rows, n
 // BatchFor is like [Batch], but a column that a table has gets the table's type. So an int fits a decimal column, and a
 // time.Time a date column, as long as each value converts exactly.
 //
-// If a value such as a json.RawMessage becomes a struct, the fields that its JSON lacks are NULL. An upsert of this
-// batch erases their old values, whereas deltaskip.UpsertRows refuses to.
+// If a value such as a json.RawMessage becomes a struct, the fields that its JSON lacks are missing: see [JSONBuilder].
 func BatchFor[T any](rows []T, table *arrow.Schema) (arrow.RecordBatch, error) {
-	return withWriter(reflect.ValueOf(rows), table, (*rowWriter).wholeBatch)
+	return batchFor(reflect.ValueOf(rows), table)
 }
 
-// withWriter calls convert with a writer for a slice of rows.
-func withWriter(
-	rows reflect.Value, table *arrow.Schema, convert func(*rowWriter, reflect.Value) (arrow.RecordBatch, error),
-) (arrow.RecordBatch, error) {
+func batchFor(rows reflect.Value, table *arrow.Schema) (arrow.RecordBatch, error) {
 	row := rows.Type().Elem()
 	idle := idleWritersOf(row, table != nil)
 	w, _ := idle.Get().(*rowWriter)
@@ -74,7 +69,7 @@ func withWriter(
 			return nil, err
 		}
 	}
-	batch, err := convert(w, rows)
+	batch, err := w.batch(rows, 0, rows.Len(), math.MaxInt)
 	if err == nil && rows.Len() <= maxReusedRows {
 		idle.Put(w)
 	}
@@ -129,9 +124,6 @@ type rowWriter struct {
 	table  *arrow.Schema // for which it was made; may be nil
 	row    write
 	digits []byte // scratch for the text of a number
-
-	nestsJSON bool                               // some JSON value becomes a struct, a list or a map
-	uses      map[*rowbuild.Column]*fielduse.Use // get the JSON values of their columns; nil except in narrowBatch
 }
 
 // A write appends an addressable value to its column.
@@ -150,11 +142,6 @@ func newRowWriter(row reflect.Type, table *arrow.Schema) (*rowWriter, error) {
 	var f *rowbuild.Fault
 	w.row, f = w.structs(g, w.Root)
 	return w, errorAt(f, -1)
-}
-
-// wholeBatch converts all rows.
-func (w *rowWriter) wholeBatch(rows reflect.Value) (arrow.RecordBatch, error) {
-	return w.batch(rows, 0, rows.Len(), math.MaxInt)
 }
 
 // batch converts the rows from one position up to another, or fewer if they take more than maxBytes.
@@ -205,7 +192,6 @@ func (w *rowWriter) value(g *goType, c *rowbuild.Column) (write, *rowbuild.Fault
 func (w *rowWriter) validValue(g *goType, c *rowbuild.Column) (write, *rowbuild.Fault) {
 	switch kind := c.Type.Kind; {
 	case g.usesJSON(kind):
-		w.nestsJSON = w.nestsJSON || kind.Container()
 		return func(v reflect.Value) *rowbuild.Fault { return w.json(g, c, v) }, nil
 	case g.shape == asPointer:
 		elem, f := w.value(g.elem, c)
@@ -310,19 +296,11 @@ func (w *rowWriter) json(g *goType, c *rowbuild.Column, v reflect.Value) *rowbui
 	if g.holdsJSON() && c.Type.Kind == schema.String {
 		return w.AppendText(c, bytesIn(v))
 	} else if g.holdsJSON() {
-		return w.jsonText(c, bytesIn(v))
+		return w.AppendJSON(c, bytesIn(v))
 	}
 	text, err := govalue.JSON(v.Addr().Interface())
 	if err != nil {
 		return rowbuild.Faultf("%v", err)
-	}
-	return w.jsonText(c, text)
-}
-
-// jsonText appends a JSON value, and notes its fields if the batch will be narrowed.
-func (w *rowWriter) jsonText(c *rowbuild.Column, text []byte) *rowbuild.Fault {
-	if w.uses != nil {
-		w.uses[c].See(text)
 	}
 	return w.AppendJSON(c, text)
 }

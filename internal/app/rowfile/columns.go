@@ -12,12 +12,10 @@ import (
 type columns struct {
 	o     *Options
 	known names
-	uses  fieldUses
 	list  []*column
 	found map[string]*column   // by key
 	names []string             // of the columns of the current source
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
-	keys  []*keyCounter        // of each such source
 	bytes int64                // about the memory that the rows so far will take, or less
 }
 
@@ -111,7 +109,6 @@ func (c *columns) addAll(fields []arrow.Field) error {
 			return fmt.Errorf("it has the column %.60q twice", f.Name)
 		}
 		seen[found] = true
-		c.uses.of(f.Name).SeeAll() // text has to get the same type as this source
 	}
 	return nil
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
@@ -229,15 +228,13 @@ func (d *csvDecoder) describe(c *columns) error {
 	}
 	d.prepareDateOrders(c.known)
 	guesses := make([]*guess, len(d.header))
-	uses := make([]*fielduse.Use, len(d.header))
 	open := false
 	for i, name := range d.header {
 		if name == "" {
 			continue
 		}
 		guesses[i] = c.addText(name).guess
-		uses[i] = c.uses[key(name)]
-		open = open || guesses[i] != nil || uses[i] != nil
+		open = open || guesses[i] != nil
 	}
 	if !open {
 		return nil
@@ -251,22 +248,21 @@ func (d *csvDecoder) describe(c *columns) error {
 			}
 		}
 		rows := d.decoderOf(b)
-		err := rows.see(own, uses)
+		err := rows.see(own)
 		return part{settle: func() error {
 			if err := cmp.Or(err, c.count(rows.seenBytes)); err != nil {
 				return err
 			}
 			if !addGuesses(guesses, own) {
-				_ = d.decoderOf(b).see(guesses, uses) // it has succeeded once
+				_ = d.decoderOf(b).see(guesses) // it has succeeded once
 			}
 			return d.addTotals(rows, b)
 		}}
 	}, nil)
 }
 
-// see adds all rows to the guesses and the uses, which are parallel to the header and may be nil. Notes come when the
-// rows are read.
-func (d *csvDecoder) see(guesses []*guess, uses []*fielduse.Use) error {
+// see adds all rows to the guesses, which are parallel to the header and may be nil. Notes come when the rows are read.
+func (d *csvDecoder) see(guesses []*guess) error {
 	dialects := make([]*dialect, len(guesses))
 	for i := range dialects {
 		dialects[i] = d.dialectOf(i)
@@ -278,9 +274,6 @@ func (d *csvDecoder) see(guesses []*guess, uses []*fielduse.Use) error {
 		}
 		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
 		for i, g := range guesses {
-			if uses[i] != nil {
-				uses[i].See([]byte(d.fields[i].text))
-			}
 			if g == nil {
 				continue
 			}

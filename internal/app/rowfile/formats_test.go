@@ -209,10 +209,6 @@ func TestColumnsOfJSON(t *testing.T) {
 	if _, err := asJSON(r.Rows(t.Context(), s)); err != nil || r.Count() != 3 {
 		t.Errorf("got %d rows, %v", r.Count(), err)
 	}
-	if _, err := pipes(t, Options{SameKeys: true}, nil, `{"id":1}`+"\n"+`{"id":2,"a":1}`).Columns(t.Context(),
-		nil); err == nil {
-		t.Error("rows with different keys are accepted")
-	}
 }
 
 // Invariant 4.

@@ -67,21 +67,18 @@ func (d *jsonDecoder) explain(err error) error {
 }
 
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
-	if d.o.Deleted != "" {
-		s = withoutExpressions(s, d.o.inAllRows)
+	if !d.o.IgnoreExtra {
+		return d.decodeFrom(d.in, s, emit)
 	}
-	known := namesOf(s)
-	// A batch has a column even if no line has it, so only the keys show what the source lacks.
-	keys := newKeyChecker(known, func(found names) error {
-		if d.o.IgnoreExtra && len(found.fields) == 0 {
-			return errNoColumns
-		}
-		return nil
-	})
+	// A batch has a column even if no line has it, so only the keys show whether the source has any.
+	keys := &keyFinder{enough: namesOf(s).has}
 	if err := d.decodeFrom(io.TeeReader(d.in, keys), s, emit); err != nil {
 		return err
 	}
-	return keys.result()
+	if names := keys.end(); len(names) > 0 && !keys.hasEnough {
+		return errNoColumns
+	}
+	return nil
 }
 
 // newJSONBuilder is like [records.NewJSONBuilder]. Batches lack the columns that their lines leave to folders.
@@ -198,15 +195,13 @@ func (d *jsonDecoder) describe(c *columns) error {
 	if err != nil {
 		return err
 	}
-	keys := &keyCounter{source: d.source.Name, counts: map[string]*int{}, uses: c.uses, deleted: []byte(d.o.Deleted)}
-	c.keys = append(c.keys, keys)
+	keys := &keyFinder{}
 	sizes := &sizeWatcher{builder: b, columns: c}
 	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
 		adviseVariant(err, c.known)
 		return cmp.Or(sizes.err, d.explain(err))
 	}
-	keys.countLine(keys.rest)
-	for _, name := range keys.names {
+	for _, name := range keys.end() {
 		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
 	}
 	return nil

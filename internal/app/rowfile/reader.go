@@ -27,11 +27,9 @@ type Options struct {
 	IgnoreExtra bool
 	// Unchecked leaves NOT NULL and the lengths of strings to the table, because some rows may never be written.
 	Unchecked bool
-	// Deleted names the column that is true in rows that delete their key. Such a row may lack any column. In all
-	// formats, the column takes the booleans of CSV, such as 1 and yes.
-	Deleted string
-	// SameKeys makes [Reader.Columns] refuse JSON lines in which only some of the other rows have a key.
-	SameKeys bool
+	// Deleted names the column that is true in rows that delete their key. In all formats, it takes the booleans of CSV,
+	// such as 1 and yes.
+	Deleted  string
 	Zone     *time.Location    // of local times in columns of instants; nil means that they are an error
 	Encoding encoding.Encoding // of text without a byte order mark; nil means UTF-8
 	CSV      CSVOptions
@@ -51,8 +49,6 @@ type Options struct {
 
 	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
 	described bool
-	// inAllRows has the keys of the columns that Columns has found in all rows of JSON, except perhaps in deletes.
-	inAllRows map[string]bool
 	// Tests set these, to cut text in other ways. 0 means the default.
 	blockRows, readBytes, workers int
 }
@@ -64,10 +60,8 @@ type Reader struct {
 	last   int64 // rows in the last batch
 	keep   bool  // the sources will be read again
 
-	unclear   error         // see Unclear
-	unrelated error         // see Unrelated
-	uses      fieldUses     // as Columns has found them
-	keys      []*keyCounter // likewise
+	unclear   error // see Unclear
+	unrelated error // see Unrelated
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -112,8 +106,6 @@ type decoder interface {
 func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schema, error) {
 	r.Keep()
 	c := &columns{known: namesOf(known), found: map[string]*column{}, o: &r.o}
-	c.uses = usesOf(c.known)
-	r.uses = c.uses
 	for i, in := range r.inputs {
 		c.names = nil
 		err := in.read(ctx, true, func(d decoder) error { return d.describe(c) })
@@ -131,10 +123,6 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 				"column with --schema, or add --no-header for CSV without a header", in.Name, errNoColumns, c.names[0])
 		}
 	}
-	if err := c.compareKeys(); err != nil {
-		return nil, err
-	}
-	r.keys = c.keys
 	c.addFolders(r.inputs)
 	r.o.described = true
 	s, unclear := c.schema()

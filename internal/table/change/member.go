@@ -14,8 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
-	"github.com/deltaskip/deltaskip/internal/kernel/radix"
-	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -25,26 +23,35 @@ type member struct {
 	merge   *merge
 	refused error // why the request takes no part; nil if it does
 
-	deleted    *array.Boolean // the column Deleted; nil if there is none
-	order      arrow.Array    // the column OrderBy; nil if there is none
-	orderType  schema.Type
-	orderField string // the table's name for it, if KeepNewer is set
-	unordered  error  // the first error of CompareText; merge.mu guards it
+	deleted *array.Boolean // the column Deleted; nil if there is none
+
+	// These order the rows of a key (member_order.go).
+	order        arrow.Array       // the column OrderBy; nil if there is none
+	withoutOrder datacolumn.RowSet // the rows that lack it
+	orderType    schema.Type
+	orderField   string // the table's name for it, if KeepNewer is set
+	unordered    error  // about the first two values that have no order; merge.mu guards it
 
 	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
 	counting []int32           // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
 
-	// inherited has the columns in which rows keep the value of the row that they replace, by their position in the
-	// stored form. It has a flag for each row of the batch, or nil for all rows.
-	inherited  map[int][]bool
-	keptFields []gap // the fields of structs in which all rows keep that value (merge_fields.go)
-	unchecked  bool  // a row breaks a rule of the table, but may never be written
-	computed   []int // the generated and identity columns that the drafts neither have nor inherit
+	supersedes bool // some rows count only until a later one of the batch replaces them
+
+	// These say how drafts become rows (merge_inherit.go).
+	kept           []gap    // the columns and fields in which rows keep the value of the row that they replace
+	computed       []gap    // the generated and identity columns that rows lack
+	keepsGenerated bool     // rows keep their generated values if they keep the sources
+	generating     []string // then, the generated columns and their sources
+	unchecked      bool     // a row breaks a rule of the table, but may never be written
+
+	// These say which rows the upsert may replace (merge_match.go).
+	checksMatches bool
+	otherKeys     []otherKey
 
 	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
-	gaps       []gap
+	guards     []guard
 	opaque     []string // the columns whose types Arrow lacks, quoted
 	lastDelete []int32  // by row: the newest row of the batch that deletes the same key, or noRow
 }
@@ -65,10 +72,10 @@ func (m *member) admit() error {
 	m.keyOf = m.merge.keys.Add(values)
 	given := m.withoutInstructions(m.merge.view.Schema)
 	defer given.Release()
-	if err := m.findInherited(given); err != nil {
+	m.findMissing(given)
+	if err := cmp.Or(m.findInherited(given), m.findOtherKeys()); err != nil {
 		return err
 	}
-	m.findMissing(given.Schema())
 	m.findLastDeletes()
 	if err := cmp.Or(m.chooseRows(), m.unordered); err != nil {
 		return err
@@ -122,41 +129,6 @@ func (m *member) findDeleted() error {
 	return nil
 }
 
-func (m *member) findOrder() (err error) {
-	if m.o.OrderBy == "" {
-		return nil
-	}
-	if m.order, err = m.plainColumn(m.batch, m.o.OrderBy); err != nil {
-		return err
-	}
-	switch {
-	case m.o.KeepNewer:
-		c, err := m.merge.view.Schema.Lookup(m.o.OrderBy)
-		if err == nil {
-			m.orderField, m.orderType = c.Field.Name, c.Type
-			m.order, err = m.storedForm(c, m.order)
-		}
-		if err != nil {
-			return fmt.Errorf("KeepNewer compares rows by the column OrderBy: %w", err)
-		}
-	case m.order.DataType().ID() == arrow.TIMESTAMP: // any unit will do, and nanoseconds must not be lost
-		m.orderType = schema.Type{Kind: schema.Timestamp}
-		return nil
-	default:
-		field := arrow.Field{Name: m.o.OrderBy, Type: m.order.DataType(), Nullable: true}
-		fields, err := schema.FromArrow(arrow.NewSchema([]arrow.Field{field}, nil))
-		if err != nil {
-			return fmt.Errorf("OrderBy: %w", err)
-		}
-		m.orderType = fields[0].Type
-	}
-	if m.order, err = keys.Convert(m.order, m.orderType, m.merge.mem); err != nil {
-		return fmt.Errorf("OrderBy: %w", err)
-	}
-	m.merge.own(m.order)
-	return nil
-}
-
 // storedForm returns values as a column of the table would store them.
 func (m *member) storedForm(c *schema.Column, values arrow.Array) (arrow.Array, error) {
 	s := arrow.NewSchema([]arrow.Field{{Name: c.Field.Name, Type: values.DataType(), Nullable: true}}, nil)
@@ -180,6 +152,9 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		if err != nil {
 			return nil, err
 		}
+		if row := datacolumn.Missing(given).Next(0); row >= 0 && m.kind == upsertRows && hasExpression(c.Field) {
+			return nil, m.keyError(int(row), "the row lacks the key column "+c.String()+": give it a value")
+		}
 		stored, misfit := m.storedForm(c, given)
 		if misfit != nil {
 			stored = given
@@ -195,6 +170,12 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		values = append(values, converted)
 	}
 	return values, nil
+}
+
+// hasExpression reports whether the table computes a column for rows that lack it. Such a row would be stored with
+// another key than the one that was searched.
+func hasExpression(f *schema.Field) bool {
+	return f.Metadata["delta.generationExpression"] != nil || f.Metadata["CURRENT_DEFAULT"] != nil
 }
 
 // chooseRows decides between rows of the batch that have the same key.
@@ -220,6 +201,11 @@ func (m *member) chooseRows() error {
 		before := latest[key]
 		repeated := before != noRow
 		repeats = repeats || repeated
+		if repeated {
+			if err := m.checkRepeated(row, int(before)); err != nil {
+				return err
+			}
+		}
 		switch {
 		case repeated && m.kind == deleteKeys:
 		case repeated && m.order == nil:
@@ -234,39 +220,25 @@ func (m *member) chooseRows() error {
 	case m.hasDrafts(): // a draft may inherit from the row that it supersedes, so all rows count
 		m.sortCounting()
 	default:
-		superseded := func(row int32) bool { return m.keyOf[row] != keys.None && latest[m.keyOf[row]] != row }
-		m.counting = slices.DeleteFunc(m.counting, superseded)
+		m.dropSuperseded(latest)
 	}
 	return nil
 }
 
-// sortCounting sorts the rows that count by their keys' numbers, and those of one key from the oldest to the newest.
-func (m *member) sortCounting() {
-	pairs := make([]int64, len(m.counting))
-	for i, row := range m.counting {
-		pairs[i] = int64(m.keyOf[row])<<32 | int64(row)
-	}
-	radix.SortNumbers(pairs)
-	for i, pair := range pairs {
-		m.counting[i] = int32(pair)
-	}
-	byAge := func(a, b int32) int {
-		switch {
-		case m.isNewer(m.order, int(a), int(b)):
-			return 1
-		case m.isNewer(m.order, int(b), int(a)):
-			return -1
+// dropSuperseded leaves the newest row of each key. If that row lacks a value, the rows since the last delete count,
+// too, so that the guards see whether one of them has it.
+func (m *member) dropSuperseded(latest rowsByKey) {
+	m.counting = slices.DeleteFunc(m.counting, func(row int32) bool {
+		key := m.keyOf[row]
+		if key == keys.None || latest[key] == row {
+			return false
 		}
-		return 0
-	}
-	for start, end := 0, 0; start < len(pairs); start = end {
-		key := pairs[start] >> 32
-		for end < len(pairs) && pairs[end]>>32 == key {
-			end++
-		}
-		if key != keys.None {
-			slices.SortStableFunc(m.counting[start:end], byAge)
-		}
+		counts := m.isUneven(latest[key]) && m.followsDeletes(row)
+		m.supersedes = m.supersedes || counts
+		return !counts
+	})
+	if m.supersedes {
+		m.sortCounting()
 	}
 }
 
@@ -292,27 +264,6 @@ func (r rowsByKey) clear(keyOf []int32) {
 	}
 }
 
-// isNewer reports whether value i of an array is larger than the value OrderBy in a row of the batch. NULL is smallest.
-func (m *member) isNewer(a arrow.Array, i, row int) bool {
-	if a.IsNull(i) || m.order.IsNull(row) {
-		return a.IsValid(i)
-	}
-	texts, isText := m.order.(*array.String)
-	if !isText || m.o.CompareText == nil {
-		return cell.At(a, m.orderType, i).Compare(cell.At(m.order, m.orderType, row)) > 0
-	}
-	order, err := m.o.CompareText(a.(*array.String).Value(i), texts.Value(row))
-	if err != nil { // admit or settle fails the call, so the answer has no effect
-		m.merge.mu.Lock()
-		defer m.merge.mu.Unlock()
-		if m.unordered == nil {
-			m.unordered = m.keyError(row, err.Error())
-		}
-		return true
-	}
-	return order > 0
-}
-
 // deletes reports whether a row of the batch deletes the rows with its key.
 func (m *member) deletes(row int) bool {
 	return m.kind == deleteKeys || m.deleted != nil && m.deleted.IsValid(row) && m.deleted.Value(row)
@@ -321,16 +272,14 @@ func (m *member) deletes(row int) bool {
 func (m *member) keyError(row int, reason string) error {
 	var key []string
 	for _, name := range m.o.Keys {
-		value := "NULL"
-		if a, err := columnOf(m.batch, name); err == nil && a.IsValid(row) {
-			if value = a.ValueStr(row); value == "" {
-				value = "''"
-			}
+		text := "NULL"
+		if a, err := columnOf(m.batch, name); err == nil {
+			text = value{a, row}.String()
 		}
-		key = append(key, schema.QuoteName(name)+" = "+value)
+		key = append(key, schema.QuoteName(name)+" = "+text)
 	}
 	if slices.ContainsFunc(key, func(s string) bool { return strings.HasSuffix(s, "''") }) &&
-		m.keyOf[row] == keys.None {
+		m.keyOf != nil && m.keyOf[row] == keys.None {
 		reason = "an empty partition value is stored as NULL, and " + reason
 	}
 	return &KeyError{Row: row, Key: strings.Join(key, ", "), Reason: reason}
@@ -361,11 +310,13 @@ func (m *member) conform(given arrow.RecordBatch) error {
 	defer chosen.Release()
 	if !m.hasDrafts() {
 		m.stored, err = table.Conform(chosen, m.merge.mem)
-		// With these options, the table's rows decide which rows are written. Only those have to pass.
-		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer)
+		// In these cases, other rows decide which rows are written. Only those have to pass.
+		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer || m.supersedes)
+	}
+	if m.keepsGenerated {
+		m.generating = table.GeneratedAndSources()
 	}
 	if m.hasDrafts() {
-		m.findComputed(given)
 		m.stored, err = table.Draft(chosen, m.merge.mem)
 	}
 	if err != nil {

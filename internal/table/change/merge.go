@@ -48,7 +48,7 @@ type merge struct {
 	firstStep []int32           // by key; noStep if only refused members have the key
 	rows      arrow.RecordBatch // the stored rows of all members, in order; nil if there are none
 	compared  []string          // columns by which steps decide whether a row stays
-	inherited []string          // columns whose values new rows take from the rows that they replace
+	inherited []string          // columns of replaced rows that are needed after the search, as by rows that inherit
 	guarded   []string          // columns in which a replaced row may have a value that would be erased
 	growth    []action.Action   // that add columns to the table
 
@@ -136,8 +136,10 @@ func (m *merge) prepare(requests []*request) error {
 // readsUnfinishedValues reports whether a step may look at values that the drafts of other members get only at the end:
 // generated values, and the fields that structs inherit.
 func (m *merge) readsUnfinishedValues() bool {
-	computes := slices.ContainsFunc(m.members, func(one *member) bool { return len(one.computed) > 0 })
-	keepsFields := slices.ContainsFunc(m.members, func(one *member) bool { return len(one.keptFields) > 0 })
+	computes := slices.ContainsFunc(m.members, func(one *member) bool {
+		return one.hasDrafts() && len(one.computed) > 0
+	})
+	keepsFields := slices.ContainsFunc(m.members, (*member).keepsFields)
 	return computes && len(m.compared) > 0 || keepsFields && len(m.compared)+len(m.guarded) > 0
 }
 

@@ -12,41 +12,29 @@ import (
 // With Partial, a row also inherits the fields that its structs lack. A struct that the batch sets to NULL inherits
 // nothing. Lists and maps are replaced as a whole, because an element has no predecessor from which it could inherit.
 
-// splitGaps returns the gaps that a row can inherit. The rest are in lists and maps.
-func splitGaps(gaps []gap, fields fieldList) (kept, rest []gap) {
+// inheritable returns the gaps that a row can inherit. The rest are in lists and maps.
+func inheritable(gaps []gap, fields fieldList) (kept []gap) {
 	for _, g := range gaps {
-		inner, isStruct := fields.Field(g.position).Type.(*arrow.StructType)
-		switch {
-		case g.below == nil:
+		if inner, ok := ordinaryStruct(fields.Field(g.position).Type); ok {
+			g.below = inheritable(g.below, inner)
+		} else {
+			g.below = nil
+		}
+		if !g.isEmpty() {
 			kept = append(kept, g)
-		case !isStruct || isVariant(inner):
-			rest = append(rest, g)
-		default:
-			keptBelow, restBelow := splitGaps(g.below, inner)
-			if len(keptBelow) > 0 {
-				kept = append(kept, gap{g.position, g.path, keptBelow})
-			}
-			if len(restBelow) > 0 {
-				rest = append(rest, gap{g.position, g.path, restBelow})
-			}
 		}
 	}
-	return kept, rest
+	return kept
 }
 
-func isVariant(t *arrow.StructType) bool {
-	stored, err := schema.TypeFromArrow(t)
-	return err == nil && stored.Kind == schema.Variant
-}
-
-// gapAt returns the gap at a position, if there is one.
-func gapAt(gaps []gap, position int) (gap, bool) {
-	for _, g := range gaps {
-		if g.position == position {
-			return g, true
-		}
+// ordinaryStruct returns a type as a struct, unless it is none, or stands for a variant.
+func ordinaryStruct(t arrow.DataType) (*arrow.StructType, bool) {
+	fields, isStruct := t.(*arrow.StructType)
+	if !isStruct {
+		return nil, false
 	}
-	return gap{}, false
+	stored, err := schema.TypeFromArrow(fields)
+	return fields, err != nil || stored.Kind != schema.Variant
 }
 
 // A fieldPath has the position of a column in the stored form, and then those of the fields of structs below it.
@@ -60,16 +48,17 @@ func (p fieldPath) in(column arrow.Array) arrow.Array {
 	return column
 }
 
-// keepsField reports whether the row of step s inherits a field because its struct lacks it, or a struct around it.
-func (m *merge) keepsField(s *step, path fieldPath) bool {
-	gaps := m.members[s.member].keptFields
+// inherits reports whether the row of step s takes a column or a field from the row that it replaces, by itself or with
+// a struct around it.
+func (m *merge) inherits(s *step, path fieldPath) bool {
+	gaps := m.members[s.member].kept
 	for depth, position := range path {
-		g, ok := gapAt(gaps, position)
+		g := gapAt(gaps, position)
 		switch {
-		case !ok:
-			return false
-		case g.below == nil:
+		case g.lacks(int(s.row)):
 			return true
+		case g == nil || len(g.below) == 0:
+			return false
 		case path[:depth+1].in(m.rows.Column(path[0])).IsNull(int(s.stored)):
 			return false
 		}
@@ -78,14 +67,22 @@ func (m *merge) keepsField(s *step, path fieldPath) bool {
 	return false
 }
 
-// keepsBelow reports whether the member's rows inherit only some fields of a struct.
+// keepsBelow reports whether rows of the member inherit only some fields of a struct.
 func (m *member) keepsBelow(path fieldPath) bool {
-	gaps := m.keptFields
+	gaps := m.kept
 	for _, position := range path {
-		g, _ := gapAt(gaps, position)
+		g := gapAt(gaps, position)
+		if g == nil {
+			return false
+		}
 		gaps = g.below
 	}
 	return len(gaps) > 0
+}
+
+// keepsFields is like keepsBelow for any struct.
+func (m *member) keepsFields() bool {
+	return slices.ContainsFunc(m.kept, func(g gap) bool { return len(g.below) > 0 })
 }
 
 // gatherFields replaces the fields of gathered structs, because each field may come from another row. The caller
@@ -105,19 +102,16 @@ func (m *merge) gatherFields(o *outcome, steps []int32, path fieldPath, structs 
 	return array.MakeFromData(data), nil
 }
 
-// sameOutside reports whether two structs are equal, apart from the fields in a gap.
-func (g gap) sameOutside(a, b value) bool {
+// sameOutside reports whether two values are equal, apart from what a row of the batch inherits. g may be nil.
+func (g *gap) sameOutside(a, b value, row int) bool {
 	switch {
-	case g.below == nil:
+	case g.lacks(row):
 		return true
-	case a.isNull() || b.isNull():
-		return a.isNull() == b.isNull()
+	case g == nil || len(g.below) == 0 || a.isNull() || b.isNull():
+		return a.equals(b)
 	}
 	for position := range a.array.(*array.Struct).NumField() {
-		first := a.parts(position)[0]
-		second := b.parts(position)[0]
-		inner, isGap := gapAt(g.below, position)
-		if isGap && !inner.sameOutside(first, second) || !isGap && !first.equals(second) {
+		if !gapAt(g.below, position).sameOutside(a.parts(position)[0], b.parts(position)[0], row) {
 			return false
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
@@ -212,20 +211,15 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 		return false
 	}
 	for c, values := range m.rows.Columns() {
-		if one.inherits(s.row, c) || slices.Contains(one.computed, c) {
+		kept := gapAt(one.kept, c)
+		if kept.lacks(int(s.row)) || one.leavesToTable(s.row, c) {
 			continue
 		}
 		name := m.rows.ColumnName(c)
 		at := valueOf(c)
-		j := int(s.stored)
-		if g, keepsSome := gapAt(one.keptFields, c); keepsSome {
-			if !g.sameOutside(value{at.column(name), at.row}, value{values, j}) {
-				return false
-			}
-			continue
-		}
-		if old := at.column(name); !datacolumn.SameValue(old, at.row, values, j) &&
-			!m.sameButForPadding(name, old, at.row, values, j) {
+		old := value{at.column(name), at.row}
+		next := value{values, int(s.stored)}
+		if !kept.sameOutside(old, next, int(s.row)) && !m.sameButForPadding(name, old, next) {
 			return false
 		}
 	}
@@ -242,10 +236,9 @@ func (m *merge) isTooLate(one *member, row int, valueOf func(c int) place) bool 
 }
 
 // sameButForPadding reports whether a column is char(n), and two of its values differ only in trailing spaces.
-func (m *merge) sameButForPadding(name string, a arrow.Array, i int, b arrow.Array, j int) bool {
-	texts, ok := a.(*array.String)
-	if !ok || a.IsNull(i) || b.IsNull(j) ||
-		strings.TrimRight(texts.Value(i), " ") != strings.TrimRight(b.(*array.String).Value(j), " ") {
+func (m *merge) sameButForPadding(name string, a, b value) bool {
+	unpadded := func(v value) string { return strings.TrimRight(v.array.(*array.String).Value(v.i), " ") }
+	if _, ok := a.array.(*array.String); !ok || a.isNull() || b.isNull() || unpadded(a) != unpadded(b) {
 		return false
 	}
 	c, err := m.view.Schema.Lookup(name)

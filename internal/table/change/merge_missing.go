@@ -1,219 +1,121 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A batch says nothing about the columns and fields that it lacks. Its writer may not even know them, as during a
-// rolling deployment. So an upsert fails if a row that it replaces would lose a value in one of them (invariant 11).
+// A row says nothing about the columns and fields that it lacks. Its writer may not even know them, as during a rolling
+// deployment. So an upsert fails if a row that it replaces would lose a value in one of them (invariant 11).
 //
-//	findMissing   which columns and fields does the batch lack?
+//	findMissing   which columns and fields do the rows lack?
 //	checkLoss     does a replaced row have a value there? checkOldRow asks for stored rows, checkNewRows for others
 //
 // A loss fails the merge. A group first finds all members with a loss, and goes on without them (merge_refuse.go).
 
-// A gap is a column or a field that a batch lacks, or that has such fields below it.
-type gap struct {
-	position int    // among the columns of the stored form, or the fields of its struct
-	path     string // with dots
-	// below has the gaps among the fields of a struct, in the elements of a list, or in the key and the value of a map.
-	// It is nil if the batch lacks the whole value.
-	below []gap
+// A guard protects the values of replaced rows in a gap.
+type guard struct {
+	gap
+	at     fieldPath
+	advice string
 }
 
-// findMissing finds what the rows of an upsert must not erase, and the fields that they keep. given has the columns of
-// the batch that are written.
-func (m *member) findMissing(given *arrow.Schema) {
-	if m.kind != upsertRows || m.o.InsertOnly || m.o.EraseMissing && !m.o.Partial {
+// findMissing decides what becomes of the values that rows lack: the table computes them, the rows keep those of the
+// rows that they replace, or guards protect these. given has the columns of the batch that are written.
+func (m *member) findMissing(given arrow.RecordBatch) {
+	if m.kind != upsertRows {
 		return
 	}
 	v := m.merge.view
 	table := v.Files.ArrowSchema()
-	m.gaps = gapsAmong(table, given, "")
-	if len(m.gaps) > 0 {
-		ownRule := slices.Concat(v.Files.GeneratedColumns(), v.Files.IdentityColumns())
-		m.gaps = slices.DeleteFunc(m.gaps, func(g gap) bool {
-			return g.below == nil && (m.o.Partial || slices.Contains(ownRule, table.Field(g.position).Name))
-		})
+	gaps := m.leaveToTable(m.withoutDeletes(gapsOf(table, given)))
+	if m.o.InsertOnly {
+		return
 	}
 	if m.o.Partial {
-		m.keptFields, m.gaps = splitGaps(m.gaps, table)
+		m.kept = inheritable(gaps, table)
 	}
 	if m.o.EraseMissing {
-		m.gaps = nil
+		return
 	}
-	if m.o.EraseMissing || table.NumFields() == len(v.Schema.Fields) {
+	m.guardLists(gaps, table, nil)
+	if !m.o.Partial {
+		for _, g := range gaps {
+			const advice = "set Partial to keep the value, or set EraseMissing to erase it"
+			m.guards = append(m.guards, guard{g, fieldPath{g.position}, advice})
+		}
+	}
+	if table.NumFields() == len(v.Schema.Fields) {
 		return
 	}
 	for _, f := range v.Schema.Fields {
-		if f.Type.Kind != schema.Void && !table.HasField(f.Name) && typeOf(given, f.Name, 0) == nil {
+		if f.Type.Kind != schema.Void && !table.HasField(f.Name) && indexOf(given.Schema(), f.Name, 0) < 0 {
 			m.opaque = append(m.opaque, schema.QuoteName(f.Name))
 		}
 	}
 }
 
-// A fieldList is a schema or a struct type.
-type fieldList interface {
-	NumFields() int
-	Field(i int) arrow.Field
-}
-
-// typeOf returns the type of a field, by its name in any letter case, or nil. The field is most likely at guess.
-func typeOf(fields fieldList, name string, guess int) arrow.DataType {
-	n := fields.NumFields()
-	for i := range n {
-		if f := fields.Field((guess + i) % n); strings.EqualFold(f.Name, name) {
-			return f.Type
+// withoutDeletes returns the gaps of the rows that may be written. A delete needs only its key.
+func (m *member) withoutDeletes(gaps []gap) []gap {
+	if m.deleted == nil {
+		return gaps
+	}
+	for _, g := range gaps {
+		for row := range bitset.Each(g.rows) {
+			if m.deletes(row) {
+				bitset.Clear(g.rows, row)
+			}
 		}
 	}
-	return nil
+	return slices.DeleteFunc(gaps, gap.isEmpty)
 }
 
-// gapsAmong returns the gaps of a batch among some fields of the table.
-func gapsAmong(table, given fieldList, prefix string) (gaps []gap) {
-	for i := range table.NumFields() {
-		f := table.Field(i)
-		have := typeOf(given, f.Name, i)
-		if _, nested := f.Type.(arrow.NestedType); have != nil && !nested {
+// leaveToTable notes the generated and identity columns that rows lack, and returns the other gaps.
+func (m *member) leaveToTable(gaps []gap) []gap {
+	if len(gaps) == 0 {
+		return nil
+	}
+	files := m.merge.view.Files
+	ownRule := slices.Concat(files.GeneratedColumns(), files.IdentityColumns())
+	for i, g := range gaps {
+		if g.lacksWhole() && slices.Contains(ownRule, files.ArrowSchema().Field(g.position).Name) {
+			m.computed = append(m.computed, g)
+			gaps[i] = g.onlyBelow()
+		}
+	}
+	return slices.DeleteFunc(gaps, gap.isEmpty)
+}
+
+// guardLists guards the gaps within lists and maps, which no row can inherit. above is the path of the fields' struct.
+func (m *member) guardLists(gaps []gap, fields fieldList, above fieldPath) {
+	for _, g := range gaps {
+		if len(g.below) == 0 {
 			continue
 		}
-		g := gap{position: i, path: prefix + schema.QuoteName(f.Name)}
-		if have != nil {
-			g.below = gapsBelow(f.Type, have, g.path+".")
-		}
-		if have == nil || len(g.below) > 0 {
-			gaps = append(gaps, g)
-		}
-	}
-	return gaps
-}
-
-// gapsBelow returns the gaps within a nested type. A type of another kind has none: it is either Arrow's null, which
-// sets the whole value, or an error that the table's gate reports.
-func gapsBelow(table, given arrow.DataType, prefix string) []gap {
-	switch given := given.(type) {
-	case *arrow.DictionaryType:
-		return gapsBelow(table, given.ValueType, prefix)
-	case *arrow.RunEndEncodedType:
-		return gapsBelow(table, given.Encoded(), prefix)
-	case arrow.ExtensionType:
-		return gapsBelow(table, given.StorageType(), prefix)
-	case *arrow.StructType:
-		if table, ok := table.(*arrow.StructType); ok {
-			return gapsAmong(table, given, prefix)
-		}
-	case *arrow.MapType:
-		if table, ok := table.(*arrow.MapType); ok {
-			return gapsAmong(entryOf(table), entryOf(given), prefix)
-		}
-	case arrow.ListLikeType:
-		if table, ok := table.(*arrow.ListType); ok {
-			return gapsAmong(elementOf(table), elementOf(given), prefix)
+		at := append(slices.Clip(above), g.position)
+		if inner, ok := ordinaryStruct(fields.Field(g.position).Type); ok {
+			m.guardLists(g.below, inner, at)
+		} else {
+			m.guards = append(m.guards, guard{g.onlyBelow(), at, m.adviceForLists()})
 		}
 	}
-	return nil
 }
 
-// entryOf and elementOf give the parts of maps and lists their usual names. A batch may have others.
-func entryOf(t *arrow.MapType) fieldList {
-	return arrow.StructOf(arrow.Field{Name: "key", Type: t.KeyType()}, arrow.Field{Name: "value", Type: t.ItemType()})
-}
-
-func elementOf(t arrow.ListLikeType) fieldList {
-	return arrow.StructOf(arrow.Field{Name: "element", Type: t.Elem()})
-}
-
-// A value is an entry of an array in the stored form.
-type value struct {
-	array arrow.Array
-	i     int
-}
-
-func (v value) isNull() bool { return v.array.IsNull(v.i) }
-
-func (v value) equals(other value) bool {
-	return datacolumn.SameValue(v.array, v.i, other.array, other.i)
-}
-
-// parts returns one field of a struct, the elements of a list, or the keys or values of a map.
-func (v value) parts(position int) (parts []value) {
-	if s, ok := v.array.(*array.Struct); ok {
-		return []value{{s.Field(position), v.i}}
-	}
-	lists := v.array.(array.ListLike)
-	below := lists.ListValues()
-	if _, isMap := lists.(*array.Map); isMap {
-		below = below.(*array.Struct).Field(position)
-	}
-	for i, end := lists.ValueOffsets(v.i); i < end; i++ {
-		parts = append(parts, value{below, int(i)})
-	}
-	return parts
-}
-
-// heldBy reports whether a value has something in the gap that isn't NULL.
-func (g gap) heldBy(v value) bool {
-	if v.isNull() {
-		return false
-	}
-	return g.below == nil || slices.ContainsFunc(g.below, func(inner gap) bool {
-		return slices.ContainsFunc(v.parts(inner.position), inner.heldBy)
-	})
-}
-
-// lost returns the path of a value that is erased if next replaces old, or "". It doesn't count what the batch removes
-// explicitly: a struct that it sets to NULL, a list that it empties, or an entry that it takes out of a map. Elements
-// of lists have no identity, so each new element may stand for each old one.
-func (g gap) lost(old, next value) string {
-	switch {
-	case old.isNull():
-		return ""
-	case g.below == nil && old.equals(next): // it has the column's default
-		return ""
-	case g.below == nil:
-		return g.path
-	case next.isNull():
-		return ""
-	}
-	const keyPart, valuePart = 0, 1
-	_, isMap := old.array.(*array.Map)
-	for _, inner := range g.below {
-		byKey := isMap && inner.position == valuePart
-		var oldKeys, nextKeys []value
-		if byKey {
-			oldKeys = old.parts(keyPart)
-			nextKeys = next.parts(keyPart)
-		}
-		nextParts := next.parts(inner.position)
-		for i, part := range old.parts(inner.position) {
-			if !inner.heldBy(part) {
-				continue
-			}
-			for j, nextPart := range nextParts {
-				if byKey && !oldKeys[i].equals(nextKeys[j]) {
-					continue
-				}
-				if path := inner.lost(part, nextPart); path != "" {
-					return path
-				}
-			}
-		}
-	}
-	return ""
+// isUneven reports whether a row lacks a guarded value that other rows of its batch may have.
+func (m *member) isUneven(row int32) bool {
+	return slices.ContainsFunc(m.guards, func(g guard) bool { return g.isMarked(int(row)) })
 }
 
 // noteGuarded notes the columns in which a member must not erase values.
@@ -221,37 +123,28 @@ func (m *merge) noteGuarded(one *member) {
 	if one.stored == nil { // it only deletes
 		return
 	}
-	for _, g := range one.gaps {
-		if name := m.view.Files.ArrowSchema().Field(g.position).Name; !slices.Contains(m.guarded, name) {
+	for _, g := range one.guards {
+		if name := m.view.Files.ArrowSchema().Field(g.at[0]).Name; !slices.Contains(m.guarded, name) {
 			m.guarded = append(m.guarded, name)
 		}
 	}
 }
 
-// checkLoss returns an error if step s erases a value of a row that it replaces. valueOf returns where that row has its
-// value of a column.
-func (m *merge) checkLoss(s *step, valueOf func(c int) place) error {
+// checkLoss returns an error if step s erases a value of a row that it replaces. fieldOf returns where that row has its
+// value of a column or field.
+func (m *merge) checkLoss(s *step, fieldOf func(fieldPath) place) error {
 	one := m.members[s.member]
-	if len(one.gaps) == 0 || m.deletesRow(s, valueOf) {
-		return nil
-	}
-	for _, g := range one.gaps {
-		if one.inherits(s.row, g.position) {
+	for i := range one.guards {
+		g := &one.guards[i]
+		if !g.mayLack(int(s.row)) || m.inherits(s, g.at) {
 			continue
 		}
-		at := valueOf(g.position)
-		old := value{at.column(m.rows.ColumnName(g.position)), at.row}
-		next := value{m.rows.Column(g.position), int(s.stored)}
-		path := g.lost(old, next)
-		if path == "" {
-			continue
+		at := fieldOf(g.at)
+		old := value{g.at.in(at.column(m.rows.ColumnName(g.at[0]))), at.row}
+		next := value{g.at.in(m.rows.Column(g.at[0])), int(s.stored)}
+		if path := g.lost(old, next, int(s.row)); path != "" {
+			return lossError(s, path, g.advice)
 		}
-		if _, inLists := splitGaps([]gap{g}, m.rows.Schema()); len(inLists) > 0 {
-			if lost := inLists[0].lost(old, next); lost != "" {
-				return lossError(s, lost, one.adviceForLists())
-			}
-		}
-		return lossError(s, path, "set Partial to keep the value, or set EraseMissing to erase it")
 	}
 	return nil
 }
@@ -322,7 +215,7 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 
 // findLastDeletes finds the newest row that deletes each key.
 func (m *member) findLastDeletes() {
-	if len(m.gaps) == 0 || m.deleted == nil {
+	if len(m.guards) == 0 || m.deleted == nil {
 		return
 	}
 	last := m.merge.borrowRowsByKey()
@@ -341,4 +234,13 @@ func (m *member) findLastDeletes() {
 			m.lastDelete[row] = last[key]
 		}
 	}
+}
+
+// followsDeletes reports whether a row is newer than all rows of the batch that delete its key.
+func (m *member) followsDeletes(row int32) bool {
+	if m.lastDelete == nil || m.lastDelete[row] == noRow {
+		return true
+	}
+	last := m.lastDelete[row]
+	return cmp.Or(m.byAge(row, last), cmp.Compare(row, last)) > 0
 }

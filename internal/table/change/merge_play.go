@@ -15,6 +15,9 @@ type outcome struct {
 	replaced []replacedRow // by step
 	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
 
+	amongSeveral int32      // a step that must not replace one of several rows, but does; noStep if none does
+	takeovers    []takeover // of the members that have otherKeys
+
 	old    foundRows // the rows of the table that have a key
 	placed []bool    // by step: its row is written with the file of the row that it updates; nil if none is
 
@@ -28,6 +31,7 @@ type replacedRow struct {
 	step    int32 // noStep unless it is the row of an earlier step
 	inserts bool  // the step inserts its row, and no later step of the same member replaces it
 	counted bool  // the member counts the step's row as updated
+	several bool  // the step removes a row whose key other rows have, too
 }
 
 // A newRow is a row that a step inserts.
@@ -65,13 +69,16 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 		}
 	}
 	s.inserts = slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.inserted > 0 })
-	return s, m.finishDrafts(m.outcome)
+	if err := m.finishDrafts(m.outcome); err != nil {
+		return s, err
+	}
+	return s, m.checkMatches(m.outcome)
 }
 
 // play runs the steps of each key in order, on the given rows of the table.
 func (m *merge) play(old foundRows) *outcome {
 	o := &outcome{
-		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old,
+		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old, amongSeveral: noStep,
 		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(m.steps)),
 	}
 	oldUntil := m.deleteOld(o)
@@ -110,7 +117,9 @@ func (m *merge) deleteOld(o *outcome) (oldUntil []int32) {
 		for _, r := range slices.Backward(file.rows) {
 			number--
 			if r.deletedBy != noStep {
-				o.replaced[r.deletedBy].old = number
+				replaced := &o.replaced[r.deletedBy]
+				replaced.several = replaced.old != noRow
+				replaced.old = number
 			}
 		}
 		for _, r := range file.rows {
@@ -151,6 +160,10 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 		}
 		live, updates = m.replaceNewRows(o, s, live)
 	}
+	several := replaced.several || replaced.old != noRow && s < oldUntil
+	if several && step.stored != noRow && m.members[step.member].checksMatches {
+		o.amongSeveral = min(o.amongSeveral, s)
+	}
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
 		return live
 	}
@@ -174,6 +187,10 @@ func (m *merge) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRo
 	left = slices.DeleteFunc(live, func(r newRow) bool {
 		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
 			return false
+		}
+		replaced.several = len(live) > 1
+		if len(m.members[step.member].otherKeys) > 0 {
+			o.takeovers = append(o.takeovers, takeover{s, r.step})
 		}
 		earlier := &o.replaced[r.step]
 		if m.steps[r.step].member == step.member { // both count as one row

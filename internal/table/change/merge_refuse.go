@@ -49,7 +49,11 @@ func (m *merge) checkOldRow(r *oldRow, old place) error {
 		if m.keeps(step, valueOf) {
 			continue
 		}
-		switch loss := m.checkLoss(step, valueOf); {
+		var loss error
+		if !m.deletesRow(step, valueOf) {
+			loss = m.checkLoss(step, func(fieldPath) place { return old })
+		}
+		switch {
 		case loss == nil:
 			r.deletedBy = min(r.deletedBy, s)
 		case r.deletedBy == noStep:
@@ -67,15 +71,18 @@ func (m *merge) checkOldRow(r *oldRow, old place) error {
 
 // checkNewRows returns an error if a step would erase a value in one of the rows that earlier steps have inserted.
 func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
-	if len(m.members[s.member].gaps) == 0 || m.view.appendOnly() { // such a table refuses the step in any case
+	if len(m.members[s.member].guards) == 0 || s.stored == noRow {
 		return nil
 	}
 	for _, r := range live {
 		valueOf := func(c int) place { return m.valueOf(o, r.step, c) }
-		if m.keeps(s, valueOf) {
+		// An append-only table refuses to replace the row of another member in any case. A delete in the batch only
+		// concerns rows that were there before the batch.
+		isOwn := m.steps[r.step].member == s.member
+		if m.keeps(s, valueOf) || !isOwn && (m.view.appendOnly() || m.deletesRow(s, valueOf)) {
 			continue
 		}
-		if err := m.checkLoss(s, valueOf); err != nil {
+		if err := m.checkLoss(s, func(path fieldPath) place { return m.fieldOf(o, r.step, path) }); err != nil {
 			return err
 		}
 	}

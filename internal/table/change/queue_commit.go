@@ -9,7 +9,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -237,8 +236,7 @@ var ofOneCall = []error{
 // mayBeOneCall reports whether the other calls of a group may succeed without the one that caused an error. That isn't
 // so if the store fails, or if their budget is spent.
 func mayBeOneCall(err error) bool {
-	_, badRow := errors.AsType[*datafile.RowError](err)
 	_, tooLarge := errors.AsType[*predicate.BindError](err) // each predicate was bound before, but not their union
-	return badRow || host.IsPanic(err) || tooLarge ||
+	return isAboutRow(err) || host.IsPanic(err) || tooLarge ||
 		slices.ContainsFunc(ofOneCall, func(e error) bool { return errors.Is(err, e) })
 }

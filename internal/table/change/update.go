@@ -133,7 +133,7 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 	if err != nil {
 		return nil, err
 	}
-	if err := CheckFieldsKept(old, updated, changed.Schema()); err != nil {
+	if err := CheckFieldsKept(old, updated, changed); err != nil {
 		updated.Release()
 		return nil, err
 	}
@@ -141,11 +141,11 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 }
 
 // CheckFieldsKept returns an error if an update erases a value in a field that its function has left out of a struct.
-// given is the schema of the function's result. Columns that it leaves out keep their values.
-func CheckFieldsKept(old, updated arrow.RecordBatch, given *arrow.Schema) error {
-	for _, g := range gapsAmong(old.Schema(), given, "") {
-		for row := 0; g.below != nil && row < int(old.NumRows()); row++ {
-			path := g.lost(value{old.Column(g.position), row}, value{updated.Column(g.position), row})
+// given is the function's result. Columns that it leaves out keep their values.
+func CheckFieldsKept(old, updated, given arrow.RecordBatch) error {
+	for _, g := range gapsOf(old.Schema(), given) {
+		for row := 0; len(g.below) > 0 && row < int(old.NumRows()); row++ {
+			path := g.lost(value{old.Column(g.position), row}, value{updated.Column(g.position), row}, row)
 			if path != "" {
 				return &datafile.RowError{
 					Row: int64(row), Column: path,

@@ -111,10 +111,17 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	result, err := x.run(ctx, func(ctx context.Context) error {
 		defer x.holdBackAppends(ctx)()
 		err := x.attempt(ctx)
-		if _, badRow := errors.AsType[*datafile.RowError](err); badRow && len(requests) > 1 {
+		if isAboutRow(err) && len(requests) > 1 {
 			return errAlone // the group is split in any case, so no poll has to confirm the refusal
 		}
 		return err
 	})
 	return m.answers(len(requests), result, err), err
+}
+
+// isAboutRow reports whether an error refuses a row or its key.
+func isAboutRow(err error) bool {
+	_, badRow := errors.AsType[*datafile.RowError](err)
+	_, badKey := errors.AsType[*KeyError](err)
+	return badRow || badKey
 }

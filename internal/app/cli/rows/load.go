@@ -316,6 +316,8 @@ var otherRow = regexp.MustCompile(`^row (\d+)`)
 var withFlags = strings.NewReplacer(
 	"OrderBy", "--order-by",
 	"InsertNullKeys", "--insert-null-keys",
+	"set ReplaceAllMatches", "add --replace-all-matches",
+	"so set a time zone", "so add --zone",
 )
 
 // withPartial does the same for the error about a value that an upsert would erase.

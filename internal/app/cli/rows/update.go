@@ -17,7 +17,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/table/change"
-	"github.com/deltaskip/deltaskip/internal/table/fielduse"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
@@ -196,14 +195,7 @@ func (u *updating) newValues() (arrow.RecordBatch, error) {
 			return nil, err
 		}
 	}
-	whole := builder.NewBatch()
-	defer whole.Release()
-	uses := map[string]*fielduse.Use{} // a field that the JSON lacks must not pass for an explicit NULL
-	for i, f := range fields {
-		uses[f.Name] = fielduse.New(f.Type)
-		uses[f.Name].See([]byte(texts[i]))
-	}
-	return fielduse.Narrow(whole, func(column string) *fielduse.Use { return uses[column] }), err
+	return builder.NewBatch(), err
 }
 
 func (u *updating) fieldsNamed(names []string, table *schema.Table) (fields []arrow.Field, err error) {
@@ -313,7 +305,7 @@ func checkUpdated(ctx context.Context, rules *datafile.Table, set change.Setter,
 		return err
 	}
 	defer updated.Release()
-	return change.CheckFieldsKept(old, updated, changed.Schema())
+	return change.CheckFieldsKept(old, updated, changed)
 }
 
 // commit updates the rows. Unless confirmed is nil, it writes nothing if another number of rows matches.

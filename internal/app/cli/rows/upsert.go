@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
+	"github.com/deltaskip/deltaskip/internal/app/shellword"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/value/sqltext"
@@ -38,16 +39,19 @@ others, in one commit. If another writer conflicts, it tries again. The rows of 
 memory. They need three times their uncompressed size, plus 160 bytes a row. The limit
 MaxUpsertBytes applies to that sum, and is 6 GiB by default.
 
-If the input lacks a column or a field in which a replaced row has a value, upsert fails. To keep
-such values, add --partial. To erase them, add --partial=false. Lists and maps are replaced as a
-whole, so --partial keeps no field in them. If only some JSON objects have a key, it is NULL in the
-others of their file. With --partial, that is an error: to erase a value, give it as null.
+If a row lacks a column or a field in which the replaced row has a value, upsert fails. To keep such
+values, add --partial. To erase them, give them as null, or add --partial=false. Each JSON object
+and each file may lack other columns. Lists and maps are replaced as a whole, so --partial keeps no
+field in them.
+
+Unless --key includes the table's declared key, a row may replace only one row, and only one with
+the same declared key. To remove duplicates, add --replace-all-matches.
 
 NOT NULL and constraints apply only to the rows that are written. A delete needs only its key. It
 also needs a value for --order-by if the input writes that key, too, or with --keep-newer.
 
 --order-by orders strings such as "9" and "2026-01-31T12:00:00+01:00" as numbers and times. It
-fails if two values of a key can't be compared. To order them as text, add --schema 'COLUMN string'.`,
+fails for other strings, such as "1.9.10". To order them as text, add --schema 'COLUMN string'.`,
 		Example: `  deltaskip upsert ./customers --key id customers.csv
   deltaskip upsert ./customers --create --keyed-by id customers.csv
   deltaskip upsert ./orders --key shop,id --order-by seq --deleted gone changes.jsonl
@@ -62,7 +66,6 @@ fails if two values of a key can't be compared. To order them as text, add --sch
 			f.o.EraseMissing = cmd.Flags().Changed("partial") && !f.o.Partial
 			f.Unchecked = true
 			f.Deleted = f.o.Deleted
-			f.SameKeys = f.o.Partial
 			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
 			f.o.AddColumns = f.addColumns
 			f.o.UserMetadata = f.userMetadata
@@ -77,6 +80,8 @@ fails if two values of a key can't be compared. To order them as text, add --sch
 	flags := cmd.Flags()
 	flags.Var(base.NameList{Names: &f.o.Keys}, "key",
 		"`NAMES` of the columns that identify a row, with commas between them; by default, the declared key")
+	flags.BoolVar(&f.o.ReplaceAllMatches, "replace-all-matches", false,
+		"let a row replace several rows, or one with another declared key")
 	flags.Var(base.OneName{Name: &f.o.OrderBy}, "order-by",
 		"of rows with the same key, take the one whose `COLUMN` is largest")
 	flags.BoolVar(&f.o.KeepNewer, "keep-newer", false, "keep a row of the table if its --order-by is larger")
@@ -113,12 +118,6 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.chooseOrder(l, batch); err != nil {
 		return err
 	}
-	if err := f.checkUnevenFields(ctx, l, batch); err != nil {
-		return err
-	}
-	if err := f.checkGaps(ctx, l, batch); err != nil {
-		return err
-	}
 	if l.table == nil || l.DryRun {
 		if err := f.checkAndCreate(ctx, l, batch); err != nil {
 			return err
@@ -139,6 +138,10 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 
 // explain is like [load.explain]. If the input lacks a column that rows need, it names the first row that is no delete.
 func (f *upsertFlags) explain(l *load, batch arrow.RecordBatch, err error) error {
+	if bad, ok := errors.AsType[*live.KeyError](err); ok {
+		asText := "--schema " + shellword.Quote(schema.QuoteName(f.o.OrderBy)+" string")
+		bad.Reason = strings.Replace(bad.Reason, "CompareText: CompareBytes", asText, 1)
+	}
 	bad, ok := errors.AsType[*live.RowError](err)
 	if !ok || bad.Row >= 0 || !slices.Contains(l.lacking(batch.Schema()), bad.Column) {
 		return l.explain(err, 0)
@@ -204,9 +207,6 @@ func (f *upsertFlags) chooseColumns(ctx context.Context, l *load) error {
 	var chosen []arrow.Field
 	for _, found := range l.columns.Fields() {
 		i := slices.IndexFunc(own, func(f arrow.Field) bool { return f.Name == found.Name })
-		if i < 0 { // a new column gets all fields of --schema, and has no values to lose
-			l.input.KeepFields(found.Name)
-		}
 		switch {
 		case i >= 0 && l.IgnoreExtra: // a struct of the input may have more fields
 			chosen = append(chosen, own[i])

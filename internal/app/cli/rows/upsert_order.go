@@ -8,11 +8,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
+	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// chooseOrder prepares --order-by. It orders strings by their meaning, because JSON has no other way to write a time,
-// and tables that were created from JSON store it so. Only --schema asks for the order of the text.
+// chooseOrder prepares --order-by. A type of string in --schema says that its values are text.
 func (f *upsertFlags) chooseOrder(l *load, batch arrow.RecordBatch) error {
 	if f.o.OrderBy == "" {
 		return nil
@@ -24,8 +24,8 @@ func (f *upsertFlags) chooseOrder(l *load, batch arrow.RecordBatch) error {
 	isText := func(field arrow.Field) bool {
 		return strings.EqualFold(field.Name, f.o.OrderBy) && field.Type.ID() == arrow.STRING
 	}
-	if !slices.ContainsFunc(l.declared, isText) {
-		f.o.CompareText = l.input.Order(f.o.OrderBy).Compare
+	if slices.ContainsFunc(l.declared, isText) {
+		f.o.CompareText = live.CompareBytes
 	}
 	if key := f.keyOfIgnoredDelete(batch, order); key != "" {
 		return fmt.Errorf("the delete of the key %s has no value for %s, so any other row with that key would win: "+
@@ -69,4 +69,27 @@ func (f *upsertFlags) keyOfIgnoredDelete(batch arrow.RecordBatch, order arrow.Ar
 		return keyText(keys, unordered[0])
 	}
 	return keyWithRival(keys, unordered, func(row int) bool { return hasOrder(row) && !deletes(row) })
+}
+
+// keyWithRival returns the key of one of some rows if another row with that key is a rival, or else "".
+func keyWithRival(keys arrow.RecordBatch, rows []int, isRival func(row int) bool) string {
+	wanted := map[string]bool{}
+	for _, row := range rows {
+		wanted[keyText(keys, row)] = true
+	}
+	for row := range int(keys.NumRows()) {
+		if isRival(row) && wanted[keyText(keys, row)] {
+			return keyText(keys, row)
+		}
+	}
+	return ""
+}
+
+// keyText returns a row of key columns as a text such as "shop = 7, id = 2".
+func keyText(keys arrow.RecordBatch, row int) string {
+	var parts []string
+	for c, values := range keys.Columns() {
+		parts = append(parts, schema.QuoteName(keys.ColumnName(c))+" = "+values.ValueStr(row))
+	}
+	return strings.Join(parts, ", ")
 }

@@ -9,7 +9,10 @@ import (
 
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/app/rowfile"
+	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
 	"github.com/deltaskip/deltaskip/schema"
@@ -37,7 +40,7 @@ func (f *upsertFlags) openTrial(
 	}
 	keys := columnsOf(batch, f.o.Keys)
 	defer keys.Release()
-	_, err = trial.AppendStream(ctx, live.AppendOptions{}, l.table.Scan(ctx, live.Query{Keys: keys}))
+	err = copyRows(ctx, trial, l.table.Scan(ctx, live.Query{Keys: keys}))
 	if err == nil {
 		err = restoreNotNull(ctx, trial, l.metadata())
 	}
@@ -48,6 +51,38 @@ func (f *upsertFlags) openTrial(
 	return trial, nil
 }
 
+// copyRows adds stored rows to a trial. It checks no rule, because another writer may have followed other ones, as for
+// a column that is generated in its time zone.
+func copyRows(ctx context.Context, trial *live.Table, rows rowfile.Stream) error {
+	txn, err := trial.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	files, err := datafile.NewStored(txn.Protocol, txn.Metadata)
+	if err != nil {
+		return err
+	}
+	w := files.NewWriter(ctx, trial.Store(), datafile.Options{})
+	defer w.Abort()
+	for batch, err := range rows {
+		if err == nil {
+			err = w.Write(batch)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	adds, err := w.Close()
+	if err != nil || len(adds) == 0 {
+		return err
+	}
+	for _, add := range adds {
+		txn.Actions = append(txn.Actions, add)
+	}
+	_, err = trial.Commit(ctx, txn)
+	return err
+}
+
 // rulesOf returns the part of a table's definition that decides which rows and changes it takes.
 func rulesOf(m *action.Metadata) live.Definition {
 	d := live.Definition{PartitionBy: m.PartitionColumns, Properties: map[string]string{}}
@@ -56,6 +91,11 @@ func rulesOf(m *action.Metadata) live.Definition {
 			strings.HasPrefix(key, property.ConstraintPrefix) {
 			d.Properties[key] = value
 		}
+	}
+	// Another engine may have left a key that names no column, and a new table would refuse it.
+	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err == nil && len(declared.Keys(table)) > 0 {
+		d.Properties[declared.Property] = m.Configuration[declared.Property]
 	}
 	return d
 }

@@ -1,0 +1,154 @@
+package change
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/internal/delta/declared"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// Unless the keys of an upsert include the declared key, nothing says that they identify a row. They may be a part of
+// the key, such as an id that each tenant has. So such an upsert may replace only one row, and only one with its own
+// declared key (invariant 13).
+
+// An otherKey is a column of the declared key that isn't among the keys of an upsert.
+type otherKey struct {
+	position int         // in the stored form
+	values   arrow.Array // of all rows of the batch, in their stored form; nil if the batch lacks the column
+}
+
+// A takeover says that a step removes the row of an earlier one.
+type takeover struct{ step, earlier int32 }
+
+// findOtherKeys decides whether the member's matches are checked, and by which columns.
+func (m *member) findOtherKeys() error {
+	if m.kind != upsertRows || m.o.ReplaceAllMatches {
+		return nil
+	}
+	v := m.merge.view
+	key := declared.Keys(v.Schema)
+	for _, c := range key {
+		if slices.Contains(m.merge.keyColumns, c) {
+			continue
+		}
+		other := otherKey{position: v.Files.ArrowSchema().FieldIndices(c.Field.Name)[0]}
+		if given, lacking := columnOf(m.batch, c.Field.Name); lacking == nil {
+			var err error
+			if other.values, err = m.storedForm(c, given); err != nil {
+				return err
+			}
+		}
+		m.otherKeys = append(m.otherKeys, other)
+	}
+	m.checksMatches = len(key) == 0 || len(m.otherKeys) > 0
+	return nil
+}
+
+// checkRepeated returns an error if two rows of the batch have the same keys, but different declared keys.
+func (m *member) checkRepeated(row, before int) error {
+	for _, other := range m.otherKeys {
+		if other.values == nil || other.values.IsNull(row) || other.values.IsNull(before) {
+			continue
+		}
+		if err := m.checkSameKey(row, other, value{other.values, row}, value{other.values, before}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSameKey returns an error if a row of the batch and the row that it removes differ in the declared key.
+func (m *member) checkSameKey(row int, other otherKey, own, removed value) error {
+	name := m.merge.view.Files.ArrowSchema().Field(other.position).Name
+	if own.equals(removed) || m.merge.sameButForPadding(name, own, removed) {
+		return nil
+	}
+	return m.keyError(row, fmt.Sprintf("the row has %[1]s = %[2]s, and would remove one with %[1]s = %[3]s: %[4]s",
+		schema.QuoteName(name), own, removed, m.adviceForMatches()))
+}
+
+func (m *member) adviceForMatches() string {
+	const allow = "set ReplaceAllMatches to replace every row that matches"
+	if len(m.otherKeys) == 0 {
+		return "add the key columns that tell them apart, or " + allow
+	}
+	return "use the declared key " + m.merge.view.Schema.Configuration[declared.Property] + ", or " + allow
+}
+
+// checkMatches returns an error if a step removes a row that it doesn't name. The drafts are finished.
+func (m *merge) checkMatches(o *outcome) error {
+	if o.amongSeveral != noStep {
+		s := m.steps[o.amongSeveral]
+		one := m.members[s.member]
+		return one.keyError(int(s.row), "the table has several rows with this key: "+one.adviceForMatches())
+	}
+	if !slices.ContainsFunc(m.members, func(one *member) bool { return len(one.otherKeys) > 0 }) {
+		return nil
+	}
+	var number int32
+	for _, file := range o.old.files {
+		for _, r := range file.rows {
+			if r.deletedBy != noStep {
+				if err := m.checkRemoved(o, r.deletedBy, replacedRow{old: number}); err != nil {
+					return err
+				}
+			}
+			number++
+		}
+	}
+	for _, t := range o.takeovers {
+		if err := m.checkRemoved(o, t.step, replacedRow{old: noRow, step: t.earlier}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkRemoved compares the declared key of step s with that of a row that it removes.
+func (m *merge) checkRemoved(o *outcome, s int32, removed replacedRow) error {
+	one := m.members[m.steps[s].member]
+	row := int(m.steps[s].row)
+	for _, other := range one.otherKeys {
+		own, known := value{other.values, row}, other.values != nil && other.values.IsValid(row) // as for a delete
+		if m.steps[s].stored != noRow {
+			own, known = m.ownValue(o, s, other.position)
+		}
+		if !known {
+			continue
+		}
+		if theirs, known := m.lastValue(o, removed, other.position); known {
+			if err := one.checkSameKey(row, other, own, theirs); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ownValue returns the value of column c in the row of step s. It reports false for a draft that is never finished, if
+// the value would be inherited or generated.
+func (m *merge) ownValue(o *outcome, s int32, c int) (_ value, known bool) {
+	step := &m.steps[s]
+	one := m.members[step.member]
+	position := m.position(o, s)
+	isDraft := one.hasDrafts() && position == int(step.stored)
+	isOpen := isDraft && (m.inherits(step, fieldPath{c}) || one.leavesToTable(step.row, c))
+	return value{o.rows.Column(c), position}, !isOpen
+}
+
+// lastValue returns the value of column c in a row, or else in the last one before it whose value is known.
+func (m *merge) lastValue(o *outcome, r replacedRow, c int) (_ value, known bool) {
+	for ; r.old == noRow; r = o.replaced[r.step] {
+		if r.step == noStep {
+			return value{}, false
+		}
+		if v, known := m.ownValue(o, r.step, c); known {
+			return v, true
+		}
+	}
+	at := o.old.values(r.old)
+	return value{at.column(m.view.Files.ArrowSchema().Field(c).Name), at.row}, true
+}
