@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/kafka/internal/format"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -350,7 +352,7 @@ func (b *builder) flush(ctx context.Context) error {
 	}
 	b.dropUnusedRecall()
 	full := b.batch
-	full.rows = b.rows.NewBatch()
+	full.rows = wholeRows(b.rows.NewBatch())
 	b.batch = newBatch()
 	b.due = time.Now().Add(b.config.Interval)
 
@@ -377,4 +379,16 @@ func (b *builder) flush(ctx context.Context) error {
 		return errors.New("no message so far can define the table: correct --format or --key, or set --schema")
 	}
 	return nil
+}
+
+// wholeRows returns rows in which the values that their messages lack are NULL, because a message is a whole row. It
+// takes over the batch.
+func wholeRows(rows arrow.RecordBatch) arrow.RecordBatch {
+	defer rows.Release()
+	columns := make([]arrow.Array, rows.NumCols())
+	defer datacolumn.Release(columns)
+	for i, column := range rows.Columns() {
+		columns[i] = datacolumn.WithoutMarks(column)
+	}
+	return array.NewRecordBatch(rows.Schema(), columns, rows.NumRows())
 }

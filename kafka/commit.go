@@ -70,11 +70,14 @@ func (a *attempt) write(ctx context.Context, b *batch, txns []deltaskip.Action) 
 	rows = a.withDefaults(rows)
 	defer rows.Release()
 	o := deltaskip.UpsertOptions{
-		Keys:      a.config.Keys,
-		Actions:   txns,
-		OrderBy:   orderColumn,
-		Deleted:   deletedColumn,
-		Unchanged: unchangedColumn,
+		Keys: a.config.Keys,
+		// The source has one row for each key. Others in the table are duplicates, such as those of earlier appends.
+		ReplaceAllMatches: true,
+		Actions:           txns,
+		OrderBy:           orderColumn,
+		CompareText:       deltaskip.CompareBytes, // positions are spelled so that their bytes have their order
+		Deleted:           deletedColumn,
+		Unchanged:         unchangedColumn,
 	}
 	if a.mirror.hasPositions {
 		o.OrderBy = positionColumn
