@@ -2,7 +2,8 @@
 // that don't fit into statistics.
 //
 // The key is a wish for a layout, and no constraint: compactions sort rows by it, and data files get small pages. Rows
-// may have equal keys or NULL, and other writers may add unsorted files at any time. So no answer may depend on it.
+// may have equal keys or NULL, and other writers may add unsorted files at any time. So no answer may assume
+// that it is unique. It only says which rows an upsert by other columns may replace.
 package declared
 
 import (

@@ -27,6 +27,7 @@
 //	            merge.refuse      a group goes on without the calls that would lose one (merge_refuse.go)
 //	            merge.settle      the new rows that are left (merge_play.go)
 //	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
+//	            checkMatches      each new row has replaced only the row that it names (merge_match.go)
 //	edit.go     editFile          a file is marked, rewritten or removed
 //	place.go    rewritePostponed  large files are rewritten with the new rows in the places of the old ones
 //	actions.go  actions           what the commit says
@@ -104,9 +105,12 @@
 //  10. False statistics in the log can hide rows from a change, but don't make it take others. Only a file, or its
 //     partition values, prove that all its rows match (whole.go) and how many stay (count.go), unless it is missing.
 //     A lost deletion vector doesn't make its data file unreadable. Such a file can only go whole.
-//  11. An upsert erases no value in a column or a field that its batch lacks, unless it has EraseMissing. An update
+//  11. An upsert erases no value in a column or a field that its row lacks, unless it has EraseMissing. An update
 //     erases none in a field that its new value lacks.
-//  12. An overwrite replaces only the rows that the table had when the call began, unless Confirm accepts others.
+//  12. An overwrite replaces only the rows that the table had when the call began, unless it has ReplaceConcurrent.
 //     It fails if a column or field that the table had then is renamed or dropped. In a transaction, the call begins
-//     with the first run, unless the current run has scanned or counted rows.
+//     with the first run, unless the current run has scanned or counted rows. An overwrite without new rows deletes
+//     none, unless it has AllowEmpty. Confirm can only refuse.
+//  13. A new row of an upsert replaces at most one row, and only one with its own declared key, unless the keys of the
+//     call include the declared key, or it has ReplaceAllMatches.
 package change
