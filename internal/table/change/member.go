@@ -28,6 +28,7 @@ type member struct {
 	// These order the rows of a key (member_order.go).
 	order        arrow.Array       // the column OrderBy; nil if there is none
 	withoutOrder datacolumn.RowSet // the rows that lack it
+	compareText  func(a, b string) (int, error)
 	orderType    schema.Type
 	orderField   string // the table's name for it, if KeepNewer is set
 	unordered    error  // about the first two values that have no order; merge.mu guards it

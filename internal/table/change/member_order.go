@@ -3,6 +3,7 @@ package change
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -23,6 +24,9 @@ func (m *member) findOrder() (err error) {
 	}
 	if m.order, err = m.plainColumn(m.batch, m.o.OrderBy); err != nil {
 		return err
+	}
+	if m.compareText = m.o.CompareText; m.compareText == nil {
+		m.compareText = OrderOfTexts(m.o.OrderBy, m.merge.view.Txn.Env.Zone)
 	}
 	if !m.o.EraseMissing { // which says that a missing value is NULL
 		m.withoutOrder = datacolumn.Missing(m.order)
@@ -112,16 +116,16 @@ func (m *member) isNewer(a arrow.Array, i, row int) bool {
 	return order > 0
 }
 
-func (m *member) compareText(a, b string) (int, error) {
-	if m.o.CompareText != nil {
-		return m.o.CompareText(a, b)
+// OrderOfTexts returns the default of CompareText for a column. zone is that of local times, and may be nil.
+func OrderOfTexts(column string, zone *time.Location) func(a, b string) (int, error) {
+	return func(a, b string) (int, error) {
+		order, err := rowbuild.CompareTexts(a, b, zone)
+		if err != nil {
+			return 0, fmt.Errorf("column %s has %.60q and %.60q, whose order is unclear: %w; "+
+				"or order them as text with CompareText: CompareBytes", schema.QuoteName(column), a, b, err)
+		}
+		return order, nil
 	}
-	order, err := rowbuild.CompareTexts(a, b, m.merge.view.Txn.Env.Zone)
-	if err != nil {
-		return 0, fmt.Errorf("column %s has %.60q and %.60q, whose order is unclear: %w; "+
-			"or order them as text with CompareText: CompareBytes", schema.QuoteName(m.o.OrderBy), a, b, err)
-	}
-	return order, nil
 }
 
 // refuseOrder notes why a row can't be ordered, unless an earlier one couldn't.

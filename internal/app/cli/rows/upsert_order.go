@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	live "github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -24,6 +25,8 @@ func (f *upsertFlags) chooseOrder(l *load, batch arrow.RecordBatch) error {
 	isText := func(field arrow.Field) bool {
 		return strings.EqualFold(field.Name, f.o.OrderBy) && field.Type.ID() == arrow.STRING
 	}
+	// Without --zone, the table has the zone UTC, which must not decide between a local time and an instant.
+	f.o.CompareText = change.OrderOfTexts(f.o.OrderBy, l.Options.Zone)
 	if slices.ContainsFunc(l.declared, isText) {
 		f.o.CompareText = live.CompareBytes
 	}
