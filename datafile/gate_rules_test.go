@@ -314,7 +314,9 @@ func TestGeneratedColumnsFollowUpdates(t *testing.T) {
 
 	// In another zone, the row must not move to a day on which the table's writers don't look for it.
 	d.options.Zone = nil
-	_, err = d.table(t).Updated(old, laxBatch(t, "n:int", `[{"n": 5}]`), mem)
+	got, err := d.table(t).Updated(old, laxBatch(t, "n:int", `[{"n": 5}]`), mem)
+	wantRows(t, got, err, fmt.Sprintf(row, 5, 10))
+	_, err = d.table(t).Updated(old, laxBatch(t, "at:timestamp", `[{"at": "2026-01-02T04:00:00Z"}]`), mem)
 	wantRefusal(t, err, 0, "day", "set the zone")
 }
 

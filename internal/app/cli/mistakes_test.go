@@ -33,8 +33,8 @@ func TestCreateRefusesAFolderWithFiles(t *testing.T) {
 
 func TestMistakesChangeNothing(t *testing.T) {
 	s := newSandbox(t, map[string]string{
-		"a.csv": "id,name\n1,ann\n", "age.csv": "id,age\n2,20\n", "other.jsonl": `{"x":{"id":1}}`,
-		"late.jsonl": `{"x":1}` + "\n" + `{"ID":2}`,
+		"a.csv": "id,name\n1,ann\n", "age.csv": "id,age\n1,20\n", "other.jsonl": `{"x":{"id":1}}`,
+		"b.csv": "id,name\n2,bob\n", "late.jsonl": `{"x":1}` + "\n" + `{"ID":2}`,
 	})
 	s.run("append t a.csv --create", exitDone)
 	s.run("read t --columns name -o names.txt", exitDone)
@@ -45,7 +45,7 @@ func TestMistakesChangeNothing(t *testing.T) {
 	}
 	s.run("append t names.txt", exitError, "table for people", "--format arrow")
 	s.run("append new all.txt --create", exitError, "table for people")
-	s.run("upsert t a.csv age.csv --key id --add-columns", exitError, "age.csv", "lacks the column name")
+	s.run("upsert t b.csv age.csv --key id --add-columns", exitError, "age.csv", "the input lacks name")
 	s.run("read t -o out.csv.gz", exitUsage, ".gz files can't be written")
 	s.run("log t -o out.XLSX", exitUsage, ".xlsx files can't be written")
 	s.run("alter t --add-column 'a int, b int not null'", exitUsage, "b can't be NOT NULL")

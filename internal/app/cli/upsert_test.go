@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -116,9 +118,9 @@ func TestOtherRowsDoNotHideALackingColumn(t *testing.T) {
 	s.quietly("append t old.csv --create")
 	const upsert = "upsert t --key id "
 	for _, files := range []string{"whole.jsonl short.jsonl", "short.jsonl whole.jsonl --dry-run"} {
-		s.run(upsert+files, exitError, "short.jsonl", "column n", "id = 2", "--partial=false")
+		s.run(upsert+files, exitError, "short.jsonl: row 2", "column n", "--partial=false")
 	}
-	s.run(upsert+"before.jsonl --deleted gone", exitError, "before.jsonl", "column n", "id = 2")
+	s.run(upsert+"before.jsonl --deleted gone", exitError, "before.jsonl: row 2", "column n")
 	s.run(upsert+"whole.jsonl short.jsonl --insert-only", exitDone)
 	s.run(upsert+"whole.jsonl empty.jsonl --deleted gone --dry-run", exitDone, "delete 1")
 	s.has("id,n 1,1 2,2 3,")
@@ -159,22 +161,51 @@ func TestUpsertOfJSONWithUnevenKeys(t *testing.T) {
 		"n.jsonl":        `{"id":1,"n":5}`,
 		"id.jsonl":       `{"id":2}`,
 	})
-	s.run("append t old.jsonl --create", exitDone)
-	for _, upsert := range []string{"upsert t --key id --partial ", "upsert t --key id --partial --dry-run "} {
-		s.run(upsert+"fields.jsonl", exitError, "the field s.b", "id = 2")
-		s.run(upsert+"twice.jsonl --order-by at", exitError, "the field s.b", "id = 4")
-		s.run(upsert+"before.jsonl --deleted gone", exitError, `only 0 of 1 rows have the key "n"`)
-		s.run(upsert+"n.jsonl id.jsonl", exitError, `id.jsonl: only 0 of 1 rows have the key "n"`)
-		s.run(upsert+"n.jsonl id.jsonl --ignore-extra", exitError, `only 0 of 1 rows have the key "n"`)
-		s.run(upsert+"ones.jsonl --deleted gone", exitError, `only 1 of 2 rows have the key "n"`)
-		s.run(upsert+"first.jsonl", exitError, "the field s.a", "id = 1")
-		s.run(upsert+"fields.jsonl --insert-only", exitDone)
-		s.run(upsert+"harmless.jsonl", exitDone)
-		s.run(upsert+"apart.jsonl --order-by at", exitDone)
+	const (
+		one = `{"id":1,"n":1,"s":{"a":1,"b":1}} `
+		two = `{"id":2,"n":2,"s":{"a":2,"b":2}} `
+	)
+	has := func(table, want, after string) {
+		t.Helper()
+		got := strings.Fields(s.run("read "+table+" --format jsonl", exitDone))
+		if slices.Sort(got); !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("after %s the table has %s, want %s", after, got, want)
+		}
 	}
-	s.run("upsert t --key id --partial erased.jsonl", exitDone)
+	for i, tt := range []struct{ input, want string }{
+		{"fields.jsonl", `{"id":1,"n":1,"s":{"a":3,"b":3}} {"id":2,"n":2,"s":{"a":3,"b":2}}`},
+		{"twice.jsonl --order-by at", one + two + `{"id":4,"n":null,"s":{"a":3,"b":1}}`},
+		{"before.jsonl --deleted gone", two},
+		{"n.jsonl id.jsonl", `{"id":1,"n":5,"s":{"a":1,"b":1}} ` + two},
+		{"n.jsonl id.jsonl --ignore-extra", `{"id":1,"n":5,"s":{"a":1,"b":1}} ` + two},
+		{"ones.jsonl --deleted gone", one + two},
+		{"first.jsonl", one + two},
+		{"fields.jsonl --insert-only", one + two},
+		{"harmless.jsonl", one + two + `{"id":3,"n":null,"s":{"a":3,"b":null}}`},
+		{
+			"apart.jsonl --order-by at",
+			one + two + `{"id":5,"n":null,"s":{"a":1,"b":null}} {"id":6,"n":null,"s":{"a":null,"b":1}}`,
+		},
+		{
+			"erased.jsonl",
+			`{"id":1,"n":1,"s":null} ` + two +
+				`{"id":7,"n":null,"s":{"a":1,"b":null}} {"id":8,"n":null,"s":{"a":null,"b":1}}`,
+		},
+	} {
+		table := fmt.Sprint("t", i)
+		upsert := "upsert " + table + " --key id --partial " + tt.input
+		s.run("append "+table+" old.jsonl --create", exitDone)
+		s.run(upsert+" --dry-run", exitDone)
+		has(table, one+two, "a dry run of "+tt.input)
+		s.run(upsert, exitDone)
+		has(table, tt.want, tt.input)
+	}
 	s.run("upsert new --key id --partial fields.jsonl --create", exitDone)
-	s.run("upsert t --key id fields.jsonl", exitDone) // as Spark writes NULL
+
+	s.run("append t old.jsonl --create", exitDone)
+	s.run("upsert t --key id fields.jsonl", exitError, "fields.jsonl: row 2", "column s.b", "--partial=false")
+	has("t", one+two, "a refusal")
+	s.run("upsert t --key id fields.jsonl --partial=false", exitDone)
 	s.run("read t --where 'id = 2' --format jsonl", exitDone, `"s":{"a":3,"b":null}`)
 }
 

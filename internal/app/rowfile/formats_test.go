@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -183,9 +186,28 @@ func TestSeveralSources(t *testing.T) {
 	if got := batch.Column(0).String(); got != "[1 2 1 2 7 1 2]" || r.Place(6) != "in: row 2" {
 		t.Errorf("got %s, and the last row at %s", got, r.Place(6))
 	}
+
+	// A column that a source lacks is missing in its rows.
+	uneven, err := pipes(t, Options{}, nil, "id\n1\n", cleanCSV).Whole(t.Context(), s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer uneven.Release()
+	if uneven.NumCols() != 4 || uneven.NumRows() != 3 {
+		t.Fatalf("got %v, want 4 columns and 3 rows", uneven)
+	}
+	for c, column := range uneven.Columns() {
+		var want []int
+		if uneven.ColumnName(c) != "id" {
+			want = []int{0}
+		}
+		if got := slices.Collect(bitset.Each(datacolumn.Missing(column))); !slices.Equal(got, want) {
+			t.Errorf("column %s is missing in the rows %v, want %v", uneven.ColumnName(c), got, want)
+		}
+	}
+
 	for want, r := range map[string]*Reader{
 		"MaxUpsertBytes, 500":            pipes(t, Options{}, nil, files["Parquet"], files["Parquet"]),
-		"it has 4 columns":               pipes(t, Options{}, nil, "id\n1\n", cleanCSV),
 		"the limit MaxBatchBytes, 8":     pipes(t, Options{MaxBatchBytes: 8}, nil, files["Arrow stream"]),
 		"--add-columns, or skip it with": pipes(t, Options{}, nil, `{"other":1}`),
 	} {

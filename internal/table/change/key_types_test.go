@@ -255,6 +255,7 @@ func (w *keyWorld) keyText(batch arrow.RecordBatch, row int) (text string) {
 // callTogether makes calls faster than they can be committed.
 func (w *keyWorld) callTogether(table *deltaskip.Table) []*keyedCall {
 	o := deltaskip.UpsertOptions{Keys: w.names, OrderBy: "age", Deleted: "gone", InsertNullKeys: true}
+	o.ReplaceAllMatches = true // the first rows of the table repeat keys
 	var calls []*keyedCall
 	for _, i := range w.random.Perm(5) {
 		c := &keyedCall{deletes: w.random.IntN(4) == 0, rows: w.newRows([]int{1, 2, 10, 300, 1600}[i])}

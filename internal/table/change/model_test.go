@@ -163,6 +163,7 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 		if c.o.Keys = []string{"id"}; c.kind == "upsert" && !plain {
 			c.o.OrderBy, c.o.KeepNewer, c.o.KeepUnchanged = "k", random.IntN(3) == 0, random.IntN(3) == 0
 		}
+		c.o.ReplaceAllMatches = seed%5 >= 3 // only these seeds append rows, which repeat keys
 		c.o.InsertOnly = c.kind == "upsert" && random.IntN(6) == 0
 		if seed%5 < 3 && c.kind == "append" { // it is open which of several rows with one key a row inherits from
 			c.kind, c.o.Partial, c.o.KeepUnchanged = "upsert", true, random.IntN(2) == 0

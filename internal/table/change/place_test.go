@@ -146,28 +146,29 @@ func TestWhereNewRowsAreWritten(t *testing.T) {
 // TestPlacedRowsAfterAConflict lets another writer commit after both files were rewritten. Invariants 1, 3 and 9.
 func TestPlacedRowsAfterAConflict(t *testing.T) {
 	for name, tt := range map[string]struct {
-		other func(*testing.T, *deltaskip.Table) error
-		kept  int
-		want  string
+		other      func(*testing.T, *deltaskip.Table) error
+		repeatsKey bool
+		kept       int
+		want       string
 	}{
 		"it changes one of the files": {func(t *testing.T, other *deltaskip.Table) error {
 			_, err := other.Update(t.Context(), "id = 5", plus(1))
 			return err
-		}, 1, "1 2 3 | 4 5 6 | 7"},
+		}, false, 1, "1 2 3 | 4 5 6 | 7"},
 		"it deletes a replaced row": {func(t *testing.T, other *deltaskip.Table) error {
 			_, err := other.Delete(t.Context(), "id = 5")
 			return err
-		}, 1, "1 2 3 | 4 6 | 5 7"},
+		}, false, 1, "1 2 3 | 4 6 | 5 7"},
 		"it adds a second row with a key": {func(t *testing.T, other *deltaskip.Table) error {
 			_, err := other.Append(t.Context(), batchOf(row{1, 9, 9}))
 			return err
-		}, 2, "2 3 | 4 5 6 | 7 1"},
+		}, true, 2, "2 3 | 4 5 6 | 7 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			store, table, want := twoLargeFiles(t, ways["rewriting"])
 			other, list := create(t, store, ways["rewriting"]), []row{{5, 2, 5}, {7, 1, 7}, {1, 1, 1}}
 			var last change.Progress
-			o := change.UpsertOptions{Keys: []string{"id"}}
+			o := change.UpsertOptions{Keys: []string{"id"}, ReplaceAllMatches: tt.repeatsKey}
 			o.Progress = func(p change.Progress) {
 				if last = p; p.Attempt == 1 && p.FilesDone == 2 {
 					if err := tt.other(t, other); err != nil {

@@ -349,8 +349,8 @@ func playAwkward(t *testing.T, store logstore.Store, kind string, seed uint64, s
 			}
 			what = fmt.Sprint("upsert ", names, list)
 			model = append(model, list...)
-			result, err = table.UpsertWith(t.Context(), change.UpsertOptions{Keys: names, InsertNullKeys: true},
-				recordBatch(awkward, all, list))
+			o := change.UpsertOptions{Keys: names, InsertNullKeys: true, ReplaceAllMatches: true}
+			result, err = table.UpsertWith(t.Context(), o, recordBatch(awkward, all, list))
 		default:
 			what = "compact"
 			_, err = table.Compact(t.Context(), deltaskip.CompactOptions{Purge: r.IntN(2) == 0})

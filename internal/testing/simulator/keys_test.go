@@ -103,6 +103,7 @@ func (w *writer) upsert(ctx context.Context, p *planner, t *work) (change.Result
 
 func (b keyed) options() change.UpsertOptions {
 	o := change.UpsertOptions{Keys: b.columns, Deleted: "gone"}
+	o.ReplaceAllMatches = b.columns[0] != "id" // only the ids are unique
 	if b.keepNewer {
 		o.OrderBy, o.KeepNewer = "x", true
 	}

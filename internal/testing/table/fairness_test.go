@@ -194,6 +194,7 @@ func TestCallThatKeepsLosingToAnotherEngineLetsOthersPass(t *testing.T) {
 				o := deltaskip.ChangeOptions{Budget: budget}
 				upsert := func(id, balance int64) (deltaskip.ChangeResult, error) {
 					o := deltaskip.UpsertOptions{Keys: byID.Keys, Options: o}
+					o.ReplaceAllMatches = true // the rival repeats its key
 					return deltaskip.UpsertRowsWith(ctx, table, o, []balanceRow{{id, balance}})
 				}
 				balance := int64(100)
@@ -282,6 +283,7 @@ func TestABudgetBoundsUpsertsWhoseGroupsGiveWay(t *testing.T) {
 		_, store := purses(t, 10)
 		table := besideSpark(t, store, true)
 		o := deltaskip.UpsertOptions{Keys: byID.Keys, Options: deltaskip.ChangeOptions{Budget: budget}}
+		o.ReplaceAllMatches = true // the rival repeats its key
 		began := time.Now()
 		var all sync.WaitGroup
 		for i := range int64(callers) {

@@ -71,6 +71,11 @@ func TestUpsert(t *testing.T) {
 		arrow.Field{Name: "gone", Type: arrow.FixedWidthTypes.Boolean, Nullable: true}), nil)
 	byID := change.UpsertOptions{Keys: []string{"id"}}
 	feed := change.UpsertOptions{Keys: []string{"id"}, OrderBy: "lsn", Deleted: "gone"}
+	byName := change.UpsertOptions{
+		Keys: []string{"id"}, OrderBy: "name", CompareText: deltaskip.CompareBytes, KeepNewer: true,
+	}
+	feedByName := byName
+	feedByName.Deleted = "gone"
 	for _, tt := range []struct {
 		name   string
 		o      change.UpsertOptions
@@ -99,10 +104,9 @@ func TestUpsert(t *testing.T) {
 		{"a NULL key", byID, userRows, `[{"id":5},{"name":"x"}]`, "", "row 1, key id = NULL"},
 		{"a NULL key is inserted", change.UpsertOptions{Keys: []string{"id"}, InsertNullKeys: true}, userRows,
 			`[{"name":"x"},{"name":"x"}]`, "(null) x, (null) x, 1 a, 2 b, 3 c", ""},
-		{"newer rows stay", change.UpsertOptions{Keys: []string{"id"}, OrderBy: "name", KeepNewer: true}, userRows,
+		{"newer rows stay", byName, userRows,
 			`[{"id":1,"name":"Z"},{"id":2,"name":"z"},{"id":3},{"id":4,"name":"d"}]`, "1 a, 2 z, 3 c, 4 d", ""},
-		{"newer rows are not deleted",
-			change.UpsertOptions{Keys: []string{"id"}, OrderBy: "name", Deleted: "gone", KeepNewer: true}, withOrder,
+		{"newer rows are not deleted", feedByName, withOrder,
 			`[{"id":1,"name":"Z","gone":true},{"id":2,"name":"z","gone":true}]`, "1 a, 3 c", ""},
 		{"rows that don't change stay", change.UpsertOptions{Keys: []string{"id"}, KeepUnchanged: true}, userRows,
 			`[{"id":1,"name":"a"},{"id":2,"name":"x"},{"id":3},{"id":4,"name":"d"}]`, "1 a, 2 x, 3 (null), 4 d", ""},
