@@ -44,3 +44,12 @@ func TestDryRunKeepsAGeneratedDayOfAnotherZone(t *testing.T) {
 	s.run("upsert t new.csv --key id --partial", exitDone)
 	s.run("read t --columns note,day --format csv", exitDone, "new,2026-02-01")
 }
+
+func TestDryRunFollowsARuleOfAnotherDialect(t *testing.T) {
+	s := newSandbox(t, map[string]string{"none.csv": "id,Name,loud\n", "new.csv": "id,Name\n1,Ann\n"})
+	s.quietly("append t none.csv --create --schema 'id bigint, Name string, loud varchar(9)'")
+	s.editSchema(`"__CHAR_VARCHAR_TYPE_STRING":"varchar(9)"`, `"delta.generationExpression":"upper(\\u0022Name\\u0022)"`)
+	s.run("upsert t new.csv --key id --dry-run", exitDone, "would insert 1 row")
+	s.run("upsert t new.csv --key id", exitDone)
+	s.has("id,Name,loud 1,Ann,ANN")
+}
