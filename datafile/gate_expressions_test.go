@@ -97,7 +97,7 @@ func TestAnUpdateNamesTheFirstEditedGeneratedValue(t *testing.T) {
 	defer old.Release()
 	columns := []arrow.Array{counting(200, 70).Column(0), counting(200, 130).Column(0)}
 	_, err = table.Updated(old, array.NewRecordBatch(old.Schema(), columns, 200), mem)
-	wantRefusal(t, err, 130, "g", "leave the column as it is")
+	wantRefusal(t, err, 130, "g", "leave the column out")
 }
 
 // BenchmarkRules measures the gate of a table with one rule.

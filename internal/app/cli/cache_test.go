@@ -137,7 +137,8 @@ func TestACacheThatCannotBeMadeIsOneWarning(t *testing.T) {
 		{"read", remoteURL},
 		{"files", remoteURL, "--where", "id = 7"},
 		{"append", remoteURL, file},
-		{"upsert", remoteURL, file, "--key", "id", "--replace-all-matches", "--cache-rows"}, // the append repeats the key
+		// The append has repeated the key.
+		{"upsert", remoteURL, file, "--key", "id", "--replace-all-matches", "--cache-rows"},
 	} {
 		warnings, _ := r.run(append(args, "--cache", filepath.Join(file, "cache"))...)
 		if strings.Count(warnings, "can't be used") != 1 {

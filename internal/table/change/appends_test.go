@@ -197,7 +197,8 @@ func TestUpsertsAndAppendsOfOneKeyTakeTurns(t *testing.T) {
 			together(t, 4, func(i int64) error {
 				if i == 0 {
 					defer done.Store(true)
-					o := deltaskip.UpsertOptions{Keys: []string{"id"}, ReplaceAllMatches: true} // the appends repeat the key
+					// The appends repeat the key.
+					o := deltaskip.UpsertOptions{Keys: []string{"id"}, ReplaceAllMatches: true}
 					for range 10 {
 						result, err := d.UpsertWith(t.Context(), o, batchOf(row{1, 0, 0}))
 						if err != nil {

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,10 +14,11 @@ import (
 // A keyed is a batch of rows that replace or delete the rows of the table with the same keys. No two of its rows have
 // the same key.
 type keyed struct {
-	columns   []string
-	rows      []row
-	deleted   []bool // rows that only delete
-	keepNewer bool   // rows of the table with a larger x stay
+	columns     []string
+	rows        []row
+	deleted     []bool // rows that only delete
+	keepNewer   bool   // rows of the table with a larger x stay
+	replacesAll bool   // a row may replace several rows, or one with another declared key
 }
 
 // A key has the values of the key columns.
@@ -51,6 +53,8 @@ const (
 // keyed draws a batch.
 func (p *planner) keyed() keyed {
 	b := keyed{columns: pick(p.d, []string{"id"}, []string{"k"}, []string{"k", "p"}), keepNewer: p.d.once(3)}
+	declared := cmp.Or(p.world.properties["deltaskip.keys"], "id")
+	b.replacesAll = b.columns[0] != "id" || declared != "id" // only the ids are unique
 	has, ids := map[key]bool{}, map[int64]bool{}
 	for _, r := range p.newRows(1 + p.d.IntN(5)) {
 		if b.columns[0] == "id" && !p.d.once(4) {
@@ -102,8 +106,7 @@ func (w *writer) upsert(ctx context.Context, p *planner, t *work) (change.Result
 }
 
 func (b keyed) options() change.UpsertOptions {
-	o := change.UpsertOptions{Keys: b.columns, Deleted: "gone"}
-	o.ReplaceAllMatches = b.columns[0] != "id" // only the ids are unique
+	o := change.UpsertOptions{Keys: b.columns, Deleted: "gone", ReplaceAllMatches: b.replacesAll}
 	if b.keepNewer {
 		o.OrderBy, o.KeepNewer = "x", true
 	}
