@@ -51,7 +51,6 @@ func playAtRandom(ctx context.Context, tx *deltaskip.Tx, seed uint64) (seen []st
 			result, err = tx.DeleteKeys(ctx, q.Keys)
 		case 4, 5:
 			o.InsertNullKeys = true
-			o.ReplaceAllMatches = true // many rows have the same awkward value
 			o.UpdateOnly = r.IntN(4) == 0
 			o.InsertOnly = !o.UpdateOnly && r.IntN(4) == 0
 			o.KeepUnchanged = r.IntN(2) == 0

@@ -1,11 +1,13 @@
 package change
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -78,33 +80,78 @@ func (m *member) adviceForMatches() string {
 	return "use the declared key " + m.merge.view.Schema.Configuration[declared.Property] + ", or " + allow
 }
 
-// checkMatches returns an error if a step removes a row that it doesn't name. The drafts are finished.
+// checkMatches refuses the members that remove a row which they don't name. The drafts are finished. As for losses, a
+// group finds all of them in one pass (merge_refuse.go).
 func (m *merge) checkMatches(o *outcome) error {
-	if o.amongSeveral != noStep {
-		s := m.steps[o.amongSeveral]
-		one := m.members[s.member]
-		return one.keyError(int(s.row), "the table has several rows with this key: "+one.adviceForMatches())
+	for _, s := range o.amongSeveral {
+		if err := m.refuseAmongSeveral(s); err != nil {
+			return err
+		}
 	}
+	if err := m.checkDeclaredKeys(o); err != nil {
+		return err
+	}
+	return m.settleLosses()
+}
+
+// refuseAmongSeveral refuses a step whose key has several rows. These rows stay, so it also refuses the next steps of
+// the key, as long as they would certainly replace them.
+func (m *merge) refuseAmongSeveral(s int32) error {
+	for {
+		one := m.members[m.steps[s].member]
+		refusal := one.keyError(int(m.steps[s].row), "the table has several rows with this key: "+one.adviceForMatches())
+		if err := m.refuse(one, refusal); err != nil {
+			return err
+		}
+		if s = m.steps[s].next; s == noStep || m.steps[s].stored == noRow {
+			return nil
+		}
+		next := m.members[m.steps[s].member]
+		if !next.checksMatches || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
+			return nil
+		}
+	}
+}
+
+// checkDeclaredKeys compares the declared key of each step with those of the rows that it removes.
+func (m *merge) checkDeclaredKeys(o *outcome) error {
 	if !slices.ContainsFunc(m.members, func(one *member) bool { return len(one.otherKeys) > 0 }) {
 		return nil
 	}
 	var number int32
 	for _, file := range o.old.files {
 		for _, r := range file.rows {
-			if r.deletedBy != noStep {
-				if err := m.checkRemoved(o, r.deletedBy, replacedRow{old: number}); err != nil {
+			removed := replacedRow{old: number}
+			number++
+			if r.deletedBy == noStep {
+				continue
+			}
+			if refusal := m.checkRemoved(o, r.deletedBy, removed); refusal != nil {
+				if err := m.refuse(m.members[m.memberOf(r.deletedBy)], refusal); err != nil {
 					return err
 				}
 			}
-			number++
 		}
 	}
 	for _, t := range o.takeovers {
 		if err := m.checkRemoved(o, t.step, replacedRow{old: noRow, step: t.earlier}); err != nil {
-			return err
+			o.losses = append(o.losses, stepLoss{t.step, err})
 		}
 	}
 	return nil
+}
+
+// doubtDuplicates returns the error about a stray remove that may explain why a key has several rows, or nil. A file
+// that another engine has compacted can look live beside its copy, and then no option of the upsert is the remedy.
+func (x *execution) doubtDuplicates(ctx context.Context, files []File) error {
+	if !x.view.Txn.MayHaveStrays() {
+		return nil
+	}
+	adds := make([]*action.Add, len(files))
+	for i, f := range files {
+		adds[i] = f.Add
+	}
+	return x.view.Txn.CheckReuse(ctx, adds)
 }
 
 // checkRemoved compares the declared key of step s with that of a row that it removes.

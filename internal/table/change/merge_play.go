@@ -15,7 +15,7 @@ type outcome struct {
 	replaced []replacedRow // by step
 	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
 
-	amongSeveral int32      // a step that must not replace one of several rows, but does; noStep if none does
+	amongSeveral []int32    // the steps that must not replace one of several rows, but do
 	takeovers    []takeover // of the members that have otherKeys
 
 	old    foundRows // the rows of the table that have a key
@@ -72,13 +72,14 @@ func (m *merge) settle(files []File) (s settlement, err error) {
 	if err := m.finishDrafts(m.outcome); err != nil {
 		return s, err
 	}
+	s.refusesDuplicates = len(m.outcome.amongSeveral) > 0
 	return s, m.checkMatches(m.outcome)
 }
 
 // play runs the steps of each key in order, on the given rows of the table.
 func (m *merge) play(old foundRows) *outcome {
 	o := &outcome{
-		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old, amongSeveral: noStep,
+		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old,
 		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(m.steps)),
 	}
 	oldUntil := m.deleteOld(o)
@@ -162,7 +163,7 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 	}
 	several := replaced.several || replaced.old != noRow && s < oldUntil
 	if several && step.stored != noRow && m.members[step.member].checksMatches {
-		o.amongSeveral = min(o.amongSeveral, s)
+		o.amongSeveral = append(o.amongSeveral, s)
 	}
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
 		return live

@@ -15,6 +15,8 @@ import (
 //	afterGroup   It would only erase a value that an earlier member writes. That member may never commit, so the call
 //	             waits for the outcome. Later members with one of its keys wait, too, and so stay in order.
 //	sameGroup    The others begin again at once. A refused member may have hidden a loss, which the next pass finds.
+//
+// A row that a member replaces without naming it is a loss, too (merge_match.go).
 
 // errLosses says that members of a group would erase values. Their answers have the details.
 var errLosses = errors.New("an upsert of the group would erase a value")

@@ -421,7 +421,11 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 		}
 		x.countEdits()
 		if x.work.settle != nil {
-			if x.settled, err = x.work.settle(files); err != nil {
+			x.settled, err = x.work.settle(files)
+			if x.settled.refusesDuplicates {
+				err = cmp.Or(x.doubtDuplicates(ctx, files), err)
+			}
+			if err != nil {
 				return err
 			}
 			x.result.RowsUpdated = x.settled.updated

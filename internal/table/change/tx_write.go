@@ -254,7 +254,10 @@ func (m *merge) playOn(old []*overlay.Row, one *member) error {
 	if err := m.joinRows(); err != nil {
 		return err
 	}
-	_, err := m.settle(nil)
+	settled, err := m.settle(nil)
+	if settled.refusesDuplicates && m.view.Txn.MayHaveStrays() { // see doubtDuplicates
+		return errNeedsFiles
+	}
 	return err
 }
 

@@ -116,6 +116,9 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 		}
 		return err
 	})
+	if isAboutRow(err) { // the counts are those of the search, but no row has changed
+		result = Result{Attempts: result.Attempts, Conflicts: result.Conflicts}
+	}
 	return m.answers(len(requests), result, err), err
 }
 

@@ -67,6 +67,8 @@ type finder = func(ctx context.Context, v *View, f File, replace func(*datafile.
 
 // A settlement is what an operation knows of its rows beyond the files that it writes.
 type settlement struct {
+	refusesDuplicates bool // its error may be about a key that has several rows
+
 	updated int64 // how many rows of Insert and Rest update a row of the table
 	// inserts is set if rows are inserted. The change then gets a version even if it deletes all of them again.
 	inserts bool
