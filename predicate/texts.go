@@ -2,8 +2,8 @@ package predicate
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/schema"
@@ -55,6 +55,8 @@ func testedText(e Expr, t *schema.Table) *Literal {
 		case len(e.Args) == 0:
 		case e.Name == "between", e.Name == "nullif":
 			return textAmongPairs(t, e.Args[0], e.Args[1:])
+		case e.Name == "nvl2": // like IS NULL
+			return textAmong(t, e.Args[0])
 		case e.Name == "decode" && len(e.Args) > 2: // like CASE; with two arguments, it decodes bytes
 			return textAmong(t, e.Args[0], e.Args[1])
 		default:
@@ -124,8 +126,11 @@ func textAmong(t *schema.Table, operands ...Expr) *Literal {
 		return writtenText(subject)
 	}
 	// Dates and numbers are no names, as in to_date('2026-01-31') < DATE '2026-02-01'.
-	return findText(operands, func(l *Literal) bool { return strings.IndexAny(l.Value.S, "0123456789") != 0 })
+	return findText(operands, func(l *Literal) bool { return !numberOrTime.MatchString(l.Value.S) })
 }
+
+// numberOrTime matches texts that begin with a digit, unless letters make them a name such as 2024_total.
+var numberOrTime = regexp.MustCompile(`^\d[-+:.,/ \dTZ]*$`)
 
 // readsRow reports whether a node may have another value in each row, whatever its children are.
 func readsRow(e Expr) bool {

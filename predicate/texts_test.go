@@ -28,6 +28,8 @@ func TestCheckTexts(t *testing.T) {
 		{sql: `nullif("z", 'a')`, want: misspelled},
 		{sql: `decode("z", 'a', i, 0)`, want: misspelled},
 		{sql: `exists(arr, x -> x > 0 AND "z" <> 'a')`, want: misspelled},
+		{sql: `nvl2("z", i, 0) > 0`, want: misspelled},
+		{sql: `'2024_z' IS NOT NULL`, want: misspelled},
 		{sql: `"z" <> ?`, args: []any{"new"}, want: misspelled},
 		{sql: `"z" NOT IN (?)`, args: []any{slices.Repeat([]string{"a"}, 10_000)}, want: misspelled},
 
