@@ -34,7 +34,10 @@ type gap struct {
 func (g *gap) lacks(entry int) bool { return g != nil && (g.all || bitset.Has(g.rows, entry)) }
 
 // mayLack reports whether an entry may lack the value or a part of it.
-func (g *gap) mayLack(entry int) bool { return g.lacks(entry) || len(g.below) > 0 }
+func (g *gap) mayLack(entry int) bool { return g.isInType() || g.isMarked(entry) }
+
+// isInType reports whether the type of the batch lacks the value or a part of it.
+func (g gap) isInType() bool { return g.all || slices.ContainsFunc(g.below, gap.isInType) }
 
 // lacksWhole reports whether some entry lacks the whole value.
 func (g gap) lacksWhole() bool { return g.all || bitset.Any(g.rows) }

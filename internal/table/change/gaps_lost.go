@@ -79,33 +79,49 @@ func (g *gap) lost(old, next value, entry int) string {
 }
 
 // lostAmong is like lost for the parts of two structs, lists or maps. first is the entry of the first part of next.
-// Elements of lists have no identity. So each new element may stand for each old one that the new list doesn't have.
+//
+// A value of a map replaces the one with its key. Elements of lists have no identity, so a new element may stand for
+// any old one, unless the other list has one of them unchanged.
 func (g *gap) lostAmong(old, next value, first int) string {
 	const keyPart, valuePart = 0, 1
-	_, isMap := old.array.(*array.Map)
-	byKey := isMap && g.position == valuePart
-	var oldKeys, nextKeys []value
-	if byKey {
-		oldKeys = old.parts(keyPart)
-		nextKeys = next.parts(keyPart)
+	oldParts := old.parts(g.position)
+	if !slices.ContainsFunc(oldParts, g.heldBy) {
+		return ""
 	}
 	nextParts := next.parts(g.position)
-	same := 0 // where the last old part was found: most lists keep their order
-	for i, part := range old.parts(g.position) {
-		if !g.heldBy(part) {
+	oldNames, nextNames := oldParts, nextParts // by which a part is found again
+	_, isMap := old.array.(*array.Map)
+	byKey := isMap && g.position == valuePart
+	if byKey {
+		oldNames, nextNames = old.parts(keyPart), next.parts(keyPart)
+	}
+	guess := 0 // most lists and maps keep their order
+	for j, nextPart := range nextParts {
+		if !g.mayLack(first + j) {
 			continue
 		}
-		if !byKey {
-			if at := findFrom(nextParts, part, same); at >= 0 {
-				same = at
-				continue
-			}
+		at := findFrom(oldNames, nextNames[j], guess)
+		guess = max(at, 0)
+		path := ""
+		switch {
+		case byKey && at >= 0:
+			path = g.lost(oldParts[at], nextPart, first+j)
+		case !byKey && at < 0:
+			path = g.lostInAny(oldParts, nextParts, j, first+j)
 		}
-		for j, nextPart := range nextParts {
-			if byKey && !oldKeys[i].equals(nextKeys[j]) {
-				continue
-			}
-			if path := g.lost(part, nextPart, first+j); path != "" {
+		if path != "" {
+			return path
+		}
+	}
+	return ""
+}
+
+// lostInAny is like lost for new element j, which may replace any old element that is gone.
+func (g *gap) lostInAny(old, next []value, j, entry int) string {
+	guess := 0
+	for _, element := range old {
+		if path := g.lost(element, next[j], entry); path != "" {
+			if guess = findFrom(next, element, guess); guess < 0 {
 				return path
 			}
 		}

@@ -38,8 +38,6 @@ type member struct {
 	counting []int32           // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
 
-	supersedes bool // some rows count only until a later one of the batch replaces them
-
 	// These say how drafts become rows (merge_inherit.go).
 	kept           []gap    // the columns and fields in which rows keep the value of the row that they replace
 	computed       []gap    // the generated and identity columns that rows lack
@@ -53,6 +51,7 @@ type member struct {
 
 	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
 	guards     []guard
+	superseded []supersededRow
 	opaque     []string // the columns whose types Arrow lacks, quoted
 	lastDelete []int32  // by row: the newest row of the batch that deletes the same key, or noRow
 }
@@ -75,6 +74,9 @@ func (m *member) admit() error {
 	defer given.Release()
 	m.findMissing(given)
 	if err := cmp.Or(m.findInherited(given), m.findOtherKeys()); err != nil {
+		return err
+	}
+	if err := m.checkRepeatedKeys(); err != nil {
 		return err
 	}
 	m.findLastDeletes()
@@ -202,11 +204,6 @@ func (m *member) chooseRows() error {
 		before := latest[key]
 		repeated := before != noRow
 		repeats = repeats || repeated
-		if repeated {
-			if err := m.checkRepeated(row, int(before)); err != nil {
-				return err
-			}
-		}
 		switch {
 		case repeated && m.kind == deleteKeys:
 		case repeated && m.order == nil:
@@ -218,7 +215,7 @@ func (m *member) chooseRows() error {
 	}
 	switch {
 	case !repeats:
-	case m.hasDrafts(): // a draft may inherit from the row that it supersedes, so all rows count
+	case len(m.kept) > 0: // a row may inherit from the row that it supersedes, so all rows count
 		m.sortCounting()
 	default:
 		m.dropSuperseded(latest)
@@ -226,21 +223,18 @@ func (m *member) chooseRows() error {
 	return nil
 }
 
-// dropSuperseded leaves the newest row of each key. If that row lacks a value, the rows since the last delete count,
-// too, so that the guards see whether one of them has it.
+// dropSuperseded leaves the newest row of each key. It notes the other rows that may have a value which that row lacks.
 func (m *member) dropSuperseded(latest rowsByKey) {
 	m.counting = slices.DeleteFunc(m.counting, func(row int32) bool {
 		key := m.keyOf[row]
 		if key == keys.None || latest[key] == row {
 			return false
 		}
-		counts := m.isUneven(latest[key]) && m.followsDeletes(row)
-		m.supersedes = m.supersedes || counts
-		return !counts
+		if m.isUneven(latest[key]) && m.followsDeletes(row) {
+			m.superseded = append(m.superseded, supersededRow{row: int(row), by: int(latest[key])})
+		}
+		return true
 	})
-	if m.supersedes {
-		m.sortCounting()
-	}
 }
 
 // rowsByKey has a row of one member's batch for each key of a merge, or noRow.
@@ -311,8 +305,8 @@ func (m *member) conform(given arrow.RecordBatch) error {
 	defer chosen.Release()
 	if !m.hasDrafts() {
 		m.stored, err = table.Conform(chosen, m.merge.mem)
-		// In these cases, other rows decide which rows are written. Only those have to pass.
-		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer || m.supersedes)
+		// With these options, the table's rows decide which rows are written. Only those have to pass.
+		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer)
 	}
 	if m.keepsGenerated {
 		m.generating = table.GeneratedAndSources()
@@ -321,13 +315,18 @@ func (m *member) conform(given arrow.RecordBatch) error {
 		m.stored, err = table.Draft(chosen, m.merge.mem)
 	}
 	if err != nil {
-		if bad, ok := errors.AsType[*datafile.RowError](err); ok && bad.Row >= 0 {
-			bad.Row = int64(written[bad.Row])
-		}
-		return err
+		return inRows(err, written)
 	}
 	m.merge.own(m.stored)
-	return nil
+	return m.checkSuperseded(table, given, written)
+}
+
+// inRows lets an error about a row that was taken from a batch name its position in that batch.
+func inRows(err error, taken []int) error {
+	if bad, ok := errors.AsType[*datafile.RowError](err); ok && bad.Row >= 0 {
+		bad.Row = int64(taken[bad.Row])
+	}
+	return err
 }
 
 // withoutInstructions returns the batch without the columns that only say what to do with its rows.

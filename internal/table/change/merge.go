@@ -328,7 +328,8 @@ func (m *merge) work() Work {
 		}
 	}
 	updatesOnly := slices.ContainsFunc(m.members, func(one *member) bool { return one.o.UpdateOnly })
-	if m.readsOldRows() || m.mayKeepRows() || updatesOnly {
+	hasDrafts := slices.ContainsFunc(m.members, (*member).hasDrafts) // which must never be written as they are
+	if m.readsOldRows() || m.mayKeepRows() || updatesOnly || hasDrafts {
 		w.Rest = m.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
 		w.Insert = func(_ context.Context, _ *View, write batchSink) error {

@@ -155,8 +155,10 @@ func (m *merge) noteInherited(one *member) {
 	for _, g := range one.kept {
 		names = append(names, m.view.Files.ArrowSchema().Field(g.position).Name)
 	}
-	for _, c := range one.otherKeys {
-		names = append(names, m.view.Files.ArrowSchema().Field(c.position).Name)
+	if one.comparesKeys() {
+		for _, c := range one.otherKeys {
+			names = append(names, m.view.Files.ArrowSchema().Field(c.position).Name)
+		}
 	}
 	for _, name := range names {
 		if !slices.Contains(m.inherited, name) {

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -22,8 +23,8 @@ type otherKey struct {
 	values   arrow.Array // of all rows of the batch, in their stored form; nil if the batch lacks the column
 }
 
-// A takeover says that a step removes the row of an earlier one.
-type takeover struct{ step, earlier int32 }
+// A newMatch says that a step matches the row of an earlier one.
+type newMatch struct{ step, earlier int32 }
 
 // findOtherKeys decides whether the member's matches are checked, and by which columns.
 func (m *member) findOtherKeys() error {
@@ -49,28 +50,56 @@ func (m *member) findOtherKeys() error {
 	return nil
 }
 
-// checkRepeated returns an error if two rows of the batch have the same keys, but different declared keys.
-func (m *member) checkRepeated(row, before int) error {
+// checkRepeatedKeys returns an error if two rows of the batch have the same keys, but different declared keys.
+func (m *member) checkRepeatedKeys() error {
 	for _, other := range m.otherKeys {
-		if other.values == nil || other.values.IsNull(row) || other.values.IsNull(before) {
+		if other.values == nil {
 			continue
 		}
-		if err := m.checkSameKey(row, other, value{other.values, row}, value{other.values, before}); err != nil {
+		if err := m.checkRepeatedKeysBy(other); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkSameKey returns an error if a row of the batch and the row that it removes differ in the declared key.
-func (m *member) checkSameKey(row int, other otherKey, own, removed value) error {
+func (m *member) checkRepeatedKeysBy(other otherKey) error {
+	first := m.merge.borrowRowsByKey() // that has a value
+	defer first.clear(m.keyOf)
+	for row, key := range m.keyOf {
+		switch {
+		case key == keys.None || other.values.IsNull(row):
+		case first[key] == noRow:
+			first[key] = int32(row)
+		default:
+			err := m.checkSameKey(row, other, value{other.values, row}, value{other.values, int(first[key])})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkSameKey returns an error if a row of the batch and a row that it matches differ in the declared key.
+func (m *member) checkSameKey(row int, other otherKey, own, matched value) error {
 	name := m.merge.view.Files.ArrowSchema().Field(other.position).Name
-	if own.equals(removed) || m.merge.sameButForPadding(name, own, removed) {
+	if own.equals(matched) || m.merge.sameButForPadding(name, own, matched) {
 		return nil
 	}
-	return m.keyError(row, fmt.Sprintf("the row has %[1]s = %[2]s, and would remove one with %[1]s = %[3]s: %[4]s",
-		schema.QuoteName(name), own, removed, m.adviceForMatches()))
+	return m.keyError(row, fmt.Sprintf("the row has %[1]s = %[2]s, and matches one with %[1]s = %[3]s: %[4]s",
+		schema.QuoteName(name), own, matched, m.adviceForMatches()))
 }
+
+// needsOneMatch reports whether a step may only remove a row if no other row has its key. Without a declared key, a
+// delete may remove several, as one by keys does.
+func (m *member) needsOneMatch(s *step) bool {
+	return m.checksMatches && (s.stored != noRow || len(m.otherKeys) > 0)
+}
+
+// comparesKeys reports whether the member's rows must have the declared keys of the rows that they match. That includes
+// a row that stays because it is newer, or else the member's row would be dropped in favor of another tenant's.
+func (m *member) comparesKeys() bool { return len(m.otherKeys) > 0 && !m.o.InsertOnly }
 
 func (m *member) adviceForMatches() string {
 	const allow = "set ReplaceAllMatches to replace every row that matches"
@@ -103,39 +132,39 @@ func (m *merge) refuseAmongSeveral(s int32) error {
 		if err := m.refuse(one, refusal); err != nil {
 			return err
 		}
-		if s = m.steps[s].next; s == noStep || m.steps[s].stored == noRow {
+		if s = m.steps[s].next; s == noStep {
 			return nil
 		}
 		next := m.members[m.steps[s].member]
-		if !next.checksMatches || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
+		if !next.needsOneMatch(&m.steps[s]) || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
 			return nil
 		}
 	}
 }
 
-// checkDeclaredKeys compares the declared key of each step with those of the rows that it removes.
+// checkDeclaredKeys compares the declared key of each step with those of the rows that it matches.
 func (m *merge) checkDeclaredKeys(o *outcome) error {
-	if !slices.ContainsFunc(m.members, func(one *member) bool { return len(one.otherKeys) > 0 }) {
+	if !slices.ContainsFunc(m.members, (*member).comparesKeys) {
 		return nil
 	}
 	var number int32
 	for _, file := range o.old.files {
 		for _, r := range file.rows {
-			removed := replacedRow{old: number}
-			number++
-			if r.deletedBy == noStep {
-				continue
-			}
-			if refusal := m.checkRemoved(o, r.deletedBy, removed); refusal != nil {
-				if err := m.refuse(m.members[m.memberOf(r.deletedBy)], refusal); err != nil {
+			for s := m.firstStep[r.Key]; s != noStep && s <= r.deletedBy; s = m.steps[s].next {
+				refusal := m.checkMatch(o, s, replacedRow{old: number})
+				if refusal == nil {
+					continue
+				}
+				if err := m.refuse(m.members[m.memberOf(s)], refusal); err != nil {
 					return err
 				}
 			}
+			number++
 		}
 	}
-	for _, t := range o.takeovers {
-		if err := m.checkRemoved(o, t.step, replacedRow{old: noRow, step: t.earlier}); err != nil {
-			o.losses = append(o.losses, stepLoss{t.step, err})
+	for _, match := range o.newMatches {
+		if err := m.checkMatch(o, match.step, replacedRow{old: noRow, step: match.earlier}); err != nil {
+			o.losses = append(o.losses, stepLoss{match.step, err})
 		}
 	}
 	return nil
@@ -154,9 +183,12 @@ func (x *execution) doubtDuplicates(ctx context.Context, files []File) error {
 	return x.view.Txn.CheckReuse(ctx, adds)
 }
 
-// checkRemoved compares the declared key of step s with that of a row that it removes.
-func (m *merge) checkRemoved(o *outcome, s int32, removed replacedRow) error {
+// checkMatch compares the declared key of step s with that of a row that it matches.
+func (m *merge) checkMatch(o *outcome, s int32, matched replacedRow) error {
 	one := m.members[m.steps[s].member]
+	if !one.comparesKeys() {
+		return nil
+	}
 	row := int(m.steps[s].row)
 	for _, other := range one.otherKeys {
 		own, known := value{other.values, row}, other.values != nil && other.values.IsValid(row) // as for a delete
@@ -166,7 +198,7 @@ func (m *merge) checkRemoved(o *outcome, s int32, removed replacedRow) error {
 		if !known {
 			continue
 		}
-		if theirs, known := m.lastValue(o, removed, other.position); known {
+		if theirs, known := m.lastValue(o, matched, other.position); known {
 			if err := one.checkSameKey(row, other, own, theirs); err != nil {
 				return err
 			}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
-	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -22,6 +20,8 @@ import (
 //
 //	findMissing   which columns and fields do the rows lack?
 //	checkLoss     does a replaced row have a value there? checkOldRow asks for stored rows, checkNewRows for others
+//
+// checkSuperseded does the same for the rows of a batch that never become steps.
 //
 // A loss fails the merge. A group first finds all members with a loss, and goes on without them (merge_refuse.go).
 
@@ -113,11 +113,6 @@ func (m *member) guardLists(gaps []gap, fields fieldList, above fieldPath) {
 	}
 }
 
-// isUneven reports whether a row lacks a guarded value that other rows of its batch may have.
-func (m *member) isUneven(row int32) bool {
-	return slices.ContainsFunc(m.guards, func(g guard) bool { return g.isMarked(int(row)) })
-}
-
 // noteGuarded notes the columns in which a member must not erase values.
 func (m *merge) noteGuarded(one *member) {
 	if one.stored == nil { // it only deletes
@@ -143,7 +138,7 @@ func (m *merge) checkLoss(s *step, fieldOf func(fieldPath) place) error {
 		old := value{g.at.in(at.column(m.rows.ColumnName(g.at[0]))), at.row}
 		next := value{g.at.in(m.rows.Column(g.at[0])), int(s.stored)}
 		if path := g.lost(old, next, int(s.row)); path != "" {
-			return lossError(s, path, g.advice)
+			return lossError(int(s.row), path, g.advice)
 		}
 	}
 	return nil
@@ -169,9 +164,9 @@ func (m *merge) deletesRow(s *step, valueOf func(c int) place) bool {
 	return deletes && !m.isTooLate(one, int(one.lastDelete[s.row]), valueOf)
 }
 
-func lossError(s *step, path, advice string) error {
+func lossError(row int, path, advice string) error {
 	return &datafile.RowError{
-		Row: int64(s.row), Column: path,
+		Row: int64(row), Column: path,
 		Reason: "the batch lacks " + path + ", and the row to be replaced has a value in it: " + advice,
 	}
 }
@@ -203,7 +198,7 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 			}
 			_, err = m.view.eachHit(ctx, hasValue, replaced, func(hit rows.Hit) error {
 				const advice = "Partial can't keep it, because Arrow lacks its type, so set EraseMissing to erase it"
-				return m.refuse(one, lossError(replacers[hit.Row], name, advice))
+				return m.refuse(one, lossError(int(replacers[hit.Row].row), name, advice))
 			})
 			if err != nil {
 				return err
@@ -211,36 +206,4 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 		}
 	}
 	return nil
-}
-
-// findLastDeletes finds the newest row that deletes each key.
-func (m *member) findLastDeletes() {
-	if len(m.guards) == 0 || m.deleted == nil {
-		return
-	}
-	last := m.merge.borrowRowsByKey()
-	defer last.clear(m.keyOf)
-	for row, key := range m.keyOf {
-		if key == keys.None || !m.deletes(row) {
-			continue
-		}
-		if last[key] == noRow || m.order == nil || !m.isNewer(m.order, int(last[key]), row) {
-			last[key] = int32(row)
-		}
-	}
-	m.lastDelete = slices.Repeat([]int32{noRow}, len(m.keyOf))
-	for row, key := range m.keyOf {
-		if key != keys.None {
-			m.lastDelete[row] = last[key]
-		}
-	}
-}
-
-// followsDeletes reports whether a row is newer than all rows of the batch that delete its key.
-func (m *member) followsDeletes(row int32) bool {
-	if m.lastDelete == nil || m.lastDelete[row] == noRow {
-		return true
-	}
-	last := m.lastDelete[row]
-	return cmp.Or(m.byAge(row, last), cmp.Compare(row, last)) > 0
 }

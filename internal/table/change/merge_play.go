@@ -16,7 +16,7 @@ type outcome struct {
 	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
 
 	amongSeveral []int32    // the steps that must not replace one of several rows, but do
-	takeovers    []takeover // of the members that have otherKeys
+	newMatches   []newMatch // of the members that compare declared keys
 
 	old    foundRows // the rows of the table that have a key
 	placed []bool    // by step: its row is written with the file of the row that it updates; nil if none is
@@ -162,7 +162,7 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 		live, updates = m.replaceNewRows(o, s, live)
 	}
 	several := replaced.several || replaced.old != noRow && s < oldUntil
-	if several && step.stored != noRow && m.members[step.member].checksMatches {
+	if several && m.members[step.member].needsOneMatch(step) {
 		o.amongSeveral = append(o.amongSeveral, s)
 	}
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
@@ -186,13 +186,13 @@ func (m *merge) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRo
 	replaced := &o.replaced[s]
 	updates = replaced.old
 	left = slices.DeleteFunc(live, func(r newRow) bool {
+		if m.members[step.member].comparesKeys() {
+			o.newMatches = append(o.newMatches, newMatch{s, r.step})
+		}
 		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
 			return false
 		}
 		replaced.several = len(live) > 1
-		if len(m.members[step.member].otherKeys) > 0 {
-			o.takeovers = append(o.takeovers, takeover{s, r.step})
-		}
 		earlier := &o.replaced[r.step]
 		if m.steps[r.step].member == step.member { // both count as one row
 			counts.inserted, earlier.inserts = counts.inserted-1, false

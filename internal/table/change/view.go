@@ -28,7 +28,7 @@ type View struct {
 	proofs     *proofs          // of the call; nil if calls share the view
 	definition retry.Definition // that of Txn, with the columns that the change adds
 
-	// forInserts and forUpdates write rows under the table's rules. They are made on first use, because rows can be
+	// forInserts and forUpdates check rows against the table's rules. They are made on first use, because rows can be
 	// deleted from a table whose rules can't be evaluated here.
 	forInserts, forUpdates func() (*datafile.Table, error)
 

@@ -51,10 +51,9 @@ func upsertMembers(rows, batch []memberRow, o deltaskip.UpsertOptions, isDeclare
 			}
 			return matches(r) && !stays(r)
 		})
-		for _, r := range removed {
-			isOther := isDeclared && !next.lacksTenant && r.tenant != next.tenant
-			refused = refused || isChecked && (isOther || len(matched) > 1 && !next.gone)
-		}
+		isOther := func(r memberRow) bool { return isDeclared && !next.lacksTenant && r.tenant != next.tenant }
+		amongSeveral := len(removed) > 0 && len(matched) > 1 && (isDeclared || !next.gone)
+		refused = refused || isChecked && !o.InsertOnly && (amongSeveral || slices.ContainsFunc(matched, isOther))
 		if next.lacksTenant && len(removed) > 0 {
 			next = memberRow{tenant: removed[0].tenant, id: next.id, value: next.value, gone: next.gone}
 		}
@@ -126,9 +125,9 @@ func TestRandomUpsertsByAPartOfTheKey(t *testing.T) {
 func TestRowsOfTwoTenantsDoNotSupersedeEachOther(t *testing.T) {
 	s := columnsWith("tenant string, id bigint, seq bigint")
 	table := tableWith(t, s, deltaskip.Definition{Keys: []string{"tenant", "id"}})
-	batch := jsonBatch(t, s, `{"tenant":"a","id":1,"seq":1}`, `{"tenant":"b","id":1,"seq":2}`)
+	batch := jsonBatch(t, s, `{"tenant":"a","id":1,"seq":1}`, `{"id":1,"seq":2}`, `{"tenant":"b","id":1,"seq":3}`)
 	_, err := table.UpsertWith(t.Context(), deltaskip.UpsertOptions{Keys: []string{"id"}, OrderBy: "seq"}, batch)
-	const want = "row 1, key id = 1: the row has tenant = b, and would remove one with tenant = a: " +
+	const want = "row 2, key id = 1: the row has tenant = b, and matches one with tenant = a: " +
 		"use the declared key tenant,id, or set ReplaceAllMatches"
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v", err)

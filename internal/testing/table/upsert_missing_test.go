@@ -156,28 +156,33 @@ func erases(old, patch, fields object) bool {
 
 // A patchModel applies the lines of one upsert, one after the other.
 type patchModel struct {
-	o        deltaskip.UpsertOptions
-	rows     map[int]object // the result
-	known    map[int]object // what the table and the lines have said of each row
-	someLine bool           // would erase a value if it came alone
-	lastLine map[int]bool   // by id: the last line erases a value that is known
+	o       deltaskip.UpsertOptions
+	rows    map[int]object   // the result
+	earlier map[int][]object // by id: the stored row and the lines since the last delete
+	erasing map[int]bool     // by id: the last line lacks a value that one of those has
+}
+
+func newPatchModel(o deltaskip.UpsertOptions, rows map[int]object) *patchModel {
+	m := &patchModel{o: o, rows: maps.Clone(rows), earlier: map[int][]object{}, erasing: map[int]bool{}}
+	for id, row := range rows {
+		m.earlier[id] = []object{row}
+	}
+	return m
 }
 
 func (m *patchModel) apply(id int, patch object) {
-	if patch["gone"] == true {
+	switch {
+	case patch["gone"] == true:
 		delete(m.rows, id)
-		delete(m.known, id)
-		delete(m.lastLine, id)
-		return
-	}
-	if !m.o.Partial && !m.o.EraseMissing {
-		m.someLine = m.someLine || erases(m.rows[id], patch, personFields)
-		m.lastLine[id] = erases(m.known[id], patch, personFields)
-	}
-	m.known[id] = patched(m.known[id], patch, personFields)
-	m.rows[id] = patched(nil, patch, personFields)
-	if m.o.Partial {
-		m.rows[id] = m.known[id]
+		delete(m.earlier, id)
+		delete(m.erasing, id)
+	case m.o.Partial:
+		m.rows[id] = patched(m.rows[id], patch, personFields)
+	default:
+		loses := func(old object) bool { return erases(old, patch, personFields) }
+		m.erasing[id] = !m.o.EraseMissing && slices.ContainsFunc(m.earlier[id], loses)
+		m.rows[id] = patched(nil, patch, personFields)
+		m.earlier[id] = append(m.earlier[id], m.rows[id])
 	}
 }
 
@@ -195,7 +200,7 @@ func personLines(rows map[int]object) []string {
 	return slices.Sorted(slices.Values(linesOf(whole)))
 }
 
-// An upsert must pass if each line would, and must fail if its result lacks a value that no line has removed.
+// Without Partial, an upsert fails exactly if the newest line of a key lacks a value that it would replace.
 func TestRandomPatches(t *testing.T) {
 	const list = "id bigint, name string, state string, contact struct<phone:string,place:struct<city:string,zip:string>>"
 	stored := columnsWith(list+", loud string",
@@ -211,7 +216,7 @@ func TestRandomPatches(t *testing.T) {
 			o.Partial = random.IntN(3) == 0
 			o.EraseMissing = random.IntN(4) == 0
 			o.KeepUnchanged = random.IntN(4) == 0
-			m := &patchModel{o: o, rows: maps.Clone(rows), known: maps.Clone(rows), lastLine: map[int]bool{}}
+			m := newPatchModel(o, rows)
 			gaps := random.Float64() / 2
 			patches := make([]object, 1+random.IntN(5))
 			for seq := range patches {
@@ -230,12 +235,11 @@ func TestRandomPatches(t *testing.T) {
 			err := upsertRoutes[random.IntN(2)](t, table, o, jsonBatch(t, input, linesOf(patches)...))
 			call := fmt.Sprintf("seed %d: %+v\nof %s\non %s", seed, o, linesOf(patches), personLines(rows))
 			_, isRefusal := errors.AsType[*deltaskip.RowError](err)
-			switch {
-			case err != nil && !(isRefusal && m.someLine):
-				t.Fatalf("%s\nfails: %v", call, err)
-			case err == nil && slices.Contains(slices.Collect(maps.Values(m.lastLine)), true):
-				t.Fatalf("%s\nerases a value", call)
-			case err == nil:
+			mustFail := slices.Contains(slices.Collect(maps.Values(m.erasing)), true)
+			if isRefusal != mustFail || err != nil && !mustFail {
+				t.Fatalf("%s\ngot %v, want a refusal: %t", call, err, mustFail)
+			}
+			if err == nil {
 				rows = m.rows
 			}
 			outcomes[err == nil]++
@@ -257,6 +261,7 @@ func TestFieldsThatSingleElementsLack(t *testing.T) {
 		{"", "", ""},
 		{`{"a":3}]`, `{"a":3},{"a":4}]`, ""},
 		{`[{"a":1,"b":2},{"a":3}]`, `[{"a":5,"b":null}]`, ""},
+		{`[{"a":1,"b":2},`, `[{"a":1,"b":5},`, ""},
 		{`[{"a":1,"b":2},{"a":3}]`, `[{"a":1},{"a":3,"b":4}]`, "s.items.element.b"},
 		{`"y":{"a":3}`, `"y":{"a":4}`, ""},
 		{`"x":{"a":1,"b":2},"y":{"a":3}`, `"y":{"a":3,"b":4},"x":{"a":1}`, "byName.value.b"},
@@ -362,5 +367,17 @@ func TestRowsThatLackWhatDecidesTheirPlace(t *testing.T) {
 		if bad, _ := errors.AsType[*deltaskip.KeyError](err); bad == nil || !strings.Contains(bad.Reason, want) {
 			t.Errorf("%s: got %v", lines, err)
 		}
+	}
+}
+
+func TestSupersededLineNeedNotBeValid(t *testing.T) {
+	s := columnsWith("id bigint, n bigint, note string, twice bigint", [3]string{"twice", "delta.generationExpression", "n * 2"})
+	table := tableWith(t, s, deltaskip.Definition{})
+	must(table.AddConstraint(t.Context(), "positive", "n > 0"))
+	batch := jsonBatch(t, columnsWith("id bigint, n bigint, note string, seq bigint"),
+		`{"id":1,"n":-1,"seq":1}`, `{"id":1,"n":1,"seq":2}`)
+	must(table.UpsertWith(t.Context(), deltaskip.UpsertOptions{Keys: []string{"id"}, OrderBy: "seq"}, batch))
+	if got := jsonLines(t, table); !slices.Equal(got, []string{`{"id":1,"n":1,"note":null,"twice":2}`}) {
+		t.Errorf("got %s", got)
 	}
 }
