@@ -121,17 +121,19 @@ func (r *rules) compile(e *expression, declared *schema.Field) error {
 		return err
 	}
 	e.readsClock = predicate.ReadsClock(parsed)
-	bound, err := predicate.BindValue(&predicate.Cast{X: parsed, To: declared.Type}, r.table.schema, r.env)
+	value := &predicate.Cast{X: parsed, To: declared.Type}
+	bound, err := predicate.BindValue(value, r.table.schema, r.env)
 	if err != nil {
 		return err
 	}
 	if err := checkEvaluable(bound); err != nil {
 		return err
 	}
-	e.readsChar = slices.ContainsFunc(predicate.ColumnsOf(bound), func(c *schema.Column) bool { return c.Field.Char > 0 })
+	isChar := func(c *schema.Column) bool { return c.Field.Char > 0 }
+	e.readsChar = slices.ContainsFunc(predicate.ColumnsOf(bound), isChar)
 	if e.readsChar {
 		unpadded := &schema.Table{Fields: withoutPadding(r.table.schema.Fields)}
-		if bound, err = predicate.BindValue(&predicate.Cast{X: parsed, To: declared.Type}, unpadded, r.env); err != nil {
+		if bound, err = predicate.BindValue(value, unpadded, r.env); err != nil {
 			return err
 		}
 	}

@@ -138,8 +138,8 @@ func (t *Table) exempt(c *constraint, r *storedRows, rules *rules) datacolumn.Ro
 	return without(bitset.Range(0, r.len), other)
 }
 
-// withoutPadding returns fields in which char(n) is varchar(n). On INSERT, Spark generates a column from such a value as
-// it is written, and not as it is padded when it is read.
+// withoutPadding returns fields in which char(n) is varchar(n). On INSERT, Spark generates a column from such a value
+// as it is written, and not as it is padded when it is read.
 func withoutPadding(fields []*schema.Field) []*schema.Field {
 	copies := make([]*schema.Field, len(fields))
 	for i, f := range fields {

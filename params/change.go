@@ -42,8 +42,8 @@ type UpsertOptions struct {
 	// key, a new row may replace only one row, and only one with the same declared key. Otherwise the upsert fails with
 	// a [*KeyError].
 	Keys []string
-	// ReplaceAllMatches lets a new row replace all rows with its Keys, whatever their declared keys. It serves to remove
-	// duplicates, or to change a declared key by way of another column.
+	// ReplaceAllMatches lets a new row replace all rows with its Keys, whatever their declared keys. It serves to
+	// remove duplicates, or to change a declared key by way of another column.
 	ReplaceAllMatches bool
 	// OrderBy is the column of the batch that decides between rows with the same key: the largest value wins. NULL is
 	// the smallest value, and of equal values the last one wins. Without OrderBy, two rows with the same key are an

@@ -48,7 +48,8 @@ func TestDryRunKeepsAGeneratedDayOfAnotherZone(t *testing.T) {
 func TestDryRunFollowsARuleOfAnotherDialect(t *testing.T) {
 	s := newSandbox(t, map[string]string{"none.csv": "id,Name,loud\n", "new.csv": "id,Name\n1,Ann\n"})
 	s.quietly("append t none.csv --create --schema 'id bigint, Name string, loud varchar(9)'")
-	s.editSchema(`"__CHAR_VARCHAR_TYPE_STRING":"varchar(9)"`, `"delta.generationExpression":"upper(\\u0022Name\\u0022)"`)
+	s.editSchema(`"__CHAR_VARCHAR_TYPE_STRING":"varchar(9)"`,
+		`"delta.generationExpression":"upper(\\u0022Name\\u0022)"`)
 	s.run("upsert t new.csv --key id --dry-run", exitDone, "would insert 1 row")
 	s.run("upsert t new.csv --key id", exitDone)
 	s.has("id,Name,loud 1,Ann,ANN")

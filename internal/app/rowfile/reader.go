@@ -27,8 +27,8 @@ type Options struct {
 	IgnoreExtra bool
 	// Unchecked leaves NOT NULL and the lengths of strings to the table, because some rows may never be written.
 	Unchecked bool
-	// Deleted names the column that is true in rows that delete their key. In all formats, it takes the booleans of CSV,
-	// such as 1 and yes.
+	// Deleted names the column that is true in rows that delete their key. In all formats, it takes the booleans of
+	// CSV, such as 1 and yes.
 	Deleted  string
 	Zone     *time.Location    // of local times in columns of instants; nil means that they are an error
 	Encoding encoding.Encoding // of text without a byte order mark; nil means UTF-8

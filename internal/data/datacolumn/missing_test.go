@@ -26,6 +26,7 @@ func TestMarksFollowTheirValues(t *testing.T) {
 	structs := own(array.NewStructArray([]arrow.Array{field}, []string{"n"}))
 	slice := own(array.NewSlice(structs, 1, 4), nil)
 	plain := own(Plain(slice, mem))
+	parts := []arrow.Array{plain, own(WithoutMarks(plain), nil), structs}
 	for name, c := range map[string]struct {
 		structs arrow.Array
 		missing []int
@@ -35,7 +36,7 @@ func TestMarksFollowTheirValues(t *testing.T) {
 		"sliced":        {slice, []int{1, 2}, 3},
 		"copied":        {own(Copy(slice, mem)), []int{1, 2}, 3},
 		"taken":         {own(Take(structs, []int{3, -1, 1, 0, 2}, mem)), []int{0, 4}, 4},
-		"concatenated":  {own(Concatenate([]arrow.Array{plain, own(WithoutMarks(plain), nil), structs}, mem)), []int{1, 2, 8, 9}, 9},
+		"concatenated":  {own(Concatenate(parts, mem)), []int{1, 2, 8, 9}, 9},
 		"without marks": {own(WithoutMarks(structs), nil), nil, 3},
 	} {
 		got := c.structs.(*array.Struct).Field(0)

@@ -23,7 +23,7 @@ import (
 //	play            which row does each step replace?                (merge_play.go)
 //	finishDrafts    gather the values, and check the finished rows   (merge_finish.go)
 
-// findInherited finds the values that rows inherit without Partial. given has the columns of the batch that are written.
+// findInherited finds the values that rows inherit without Partial. given has the columns that are written.
 func (m *member) findInherited(given arrow.RecordBatch) error {
 	if m.kind != upsertRows || m.o.InsertOnly {
 		return nil

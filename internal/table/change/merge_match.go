@@ -128,8 +128,8 @@ func (m *merge) checkMatches(o *outcome) error {
 func (m *merge) refuseAmongSeveral(s int32) error {
 	for {
 		one := m.members[m.steps[s].member]
-		refusal := one.keyError(int(m.steps[s].row), "the table has several rows with this key: "+one.adviceForMatches())
-		if err := m.refuse(one, refusal); err != nil {
+		reason := "the table has several rows with this key: " + one.adviceForMatches()
+		if err := m.refuse(one, one.keyError(int(m.steps[s].row), reason)); err != nil {
 			return err
 		}
 		if s = m.steps[s].next; s == noStep {

@@ -15,8 +15,8 @@ var (
 )
 
 // CompareTexts orders two texts as the numbers or the times that a column would read, but without rounding. Its result
-// is as for [strings.Compare]. It fails unless one reading fits both, because the order of their bytes would be a guess.
-// An empty text is the smallest, like NULL.
+// is as for [strings.Compare]. It fails unless one reading fits both, because the order of their bytes would be a
+// guess. An empty text is the smallest, like NULL.
 //
 // zone is that of times without an offset. It may be nil, and is only needed if the other time has an offset.
 func CompareTexts(a, b string, zone *time.Location) (int, error) {

@@ -69,7 +69,8 @@ func TestGeneratedDayOfAnotherZoneStays(t *testing.T) {
 	} {
 		for _, d := range []deltaskip.Definition{{}, {PartitionBy: []string{"day"}, Keys: []string{"id"}}} {
 			table := tableWith(t, s, d)
-			berlin := must(deltaskip.Open(t.Context(), table.Store(), deltaskip.Options{Zone: time.FixedZone("", 3600)}))
+			o := deltaskip.Options{Zone: time.FixedZone("", 3600)}
+			berlin := must(deltaskip.Open(t.Context(), table.Store(), o))
 			must(berlin.Append(t.Context(), jsonBatch(t, s, `{"id":1,"note":"old","at":"2026-01-31T23:30:00Z"}`)))
 			berlin.Close()
 			must(0, table.Refresh(t.Context()))
@@ -93,7 +94,9 @@ func TestColumnGeneratedFromChar(t *testing.T) {
 	table := tableWith(t, s, deltaskip.Definition{}, `{"id":1,"code":"ab"}`)
 	// Writers have stored the value with and without the padding.
 	must(table.Append(t.Context(), jsonBatch(t, s,
-		`{"id":2,"code":"ab","label":"ab|"}`, `{"id":3,"code":"ab","label":"ab   |"}`, `{"id":4,"code":"ab","label":"ab   |"}`)))
+		`{"id":2,"code":"ab","label":"ab|"}`,
+		`{"id":3,"code":"ab","label":"ab   |"}`,
+		`{"id":4,"code":"ab","label":"ab   |"}`)))
 	if _, err := table.Append(t.Context(), jsonBatch(t, s, `{"id":5,"code":"ab","label":"ab |"}`)); err == nil {
 		t.Error("a wrong label was taken")
 	}

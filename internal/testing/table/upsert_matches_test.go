@@ -99,7 +99,8 @@ func TestRandomUpsertsByAPartOfTheKey(t *testing.T) {
 		}
 		var batch []memberRow
 		for _, id := range random.Perm(5)[:1+random.IntN(3)] {
-			next := memberRow{tenant: random.IntN(2), id: id, value: random.IntN(3), gone: !o.InsertOnly && sometimes(5)}
+			next := memberRow{tenant: random.IntN(2), id: id, value: random.IntN(3)}
+			next.gone = !o.InsertOnly && sometimes(5)
 			next.lacksTenant = len(o.Keys) == 1 && (o.Partial || next.gone) && sometimes(2)
 			batch = append(batch, next)
 		}

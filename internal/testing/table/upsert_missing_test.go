@@ -119,7 +119,7 @@ func randomPatch(random *rand.Rand, fields object, gaps float64) object {
 	return patch
 }
 
-// patched returns a row with the values of a patch, and otherwise those of old. Without old, these are NULL or defaults.
+// patched returns a row with the values of a patch, and otherwise those of old. A new row gets NULL or defaults.
 func patched(old, patch, fields object) object {
 	row := object{}
 	for name, below := range fields {
@@ -202,7 +202,8 @@ func personLines(rows map[int]object) []string {
 
 // Without Partial, an upsert fails exactly if the newest line of a key lacks a value that it would replace.
 func TestRandomPatches(t *testing.T) {
-	const list = "id bigint, name string, state string, contact struct<phone:string,place:struct<city:string,zip:string>>"
+	const list = "id bigint, name string, state string, " +
+		"contact struct<phone:string,place:struct<city:string,zip:string>>"
 	stored := columnsWith(list+", loud string",
 		[3]string{"state", "CURRENT_DEFAULT", "'new'"}, [3]string{"loud", "delta.generationExpression", "upper(name)"})
 	input := columnsWith(list + ", loud string, seq bigint, gone boolean")
@@ -298,7 +299,8 @@ func TestLossInAListThatWasInherited(t *testing.T) {
 func TestMissingValuesOutlastANewBatch(t *testing.T) {
 	s := columnsWith("id bigint, name string, email string")
 	table := tableWith(t, s, deltaskip.Definition{}, `{"id":1,"name":"Ann","email":"ann@example.com"}`)
-	read := jsonBatch(t, columnsWith("id bigint, mail string, note string"), `{"id":1}`, `{"id":2,"mail":"bo@example.com"}`)
+	read := jsonBatch(t, columnsWith("id bigint, mail string, note string"),
+		`{"id":1}`, `{"id":2,"mail":"bo@example.com"}`)
 	renamed := array.NewRecordBatch(columnsWith("id bigint, email string"), read.Columns()[:2], read.NumRows())
 	defer renamed.Release()
 	must(table.UpsertWith(t.Context(), deltaskip.UpsertOptions{Keys: []string{"id"}, Partial: true}, renamed))
@@ -371,7 +373,8 @@ func TestRowsThatLackWhatDecidesTheirPlace(t *testing.T) {
 }
 
 func TestSupersededLineNeedNotBeValid(t *testing.T) {
-	s := columnsWith("id bigint, n bigint, note string, twice bigint", [3]string{"twice", "delta.generationExpression", "n * 2"})
+	s := columnsWith("id bigint, n bigint, note string, twice bigint",
+		[3]string{"twice", "delta.generationExpression", "n * 2"})
 	table := tableWith(t, s, deltaskip.Definition{})
 	must(table.AddConstraint(t.Context(), "positive", "n > 0"))
 	batch := jsonBatch(t, columnsWith("id bigint, n bigint, note string, seq bigint"),
