@@ -102,3 +102,16 @@ func TestWholeDoublesFitColumnsOfIntegers(t *testing.T) {
 	s.run("upsert t large.parquet --key id", exitError, "9.007199254740992e+15")
 	s.has("id,n 1,7 2,2 3, 4,8")
 }
+
+func TestExportFromWithinItsDirectory(t *testing.T) {
+	s := newSandbox(t, map[string]string{"old.csv": "id,day\n1,a\n"})
+	s.quietly("append t old.csv --create")
+	s.write("export/_SUCCESS", nil)
+	s.write("export/day=b/part-0.csv", nil)
+	s.write("export/day=b/part-1.csv", []byte("id\n2\n"))
+	t.Chdir("export/day=b")
+	s.run("append ../../t .", exitError, "part-0.csv", "add --format")
+	s.run("append ../../t . --format csv", exitDone)
+	t.Chdir("../..")
+	s.has("id,day 1,a 2,b")
+}

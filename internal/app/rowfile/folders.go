@@ -51,11 +51,17 @@ func FolderValues(dir string) (values []FolderValue) {
 
 // FoldersAbove is like [FolderValues] for a folder that the user gave, or the folder of a file that the user gave.
 func FoldersAbove(dir string) []FolderValue {
-	values := FolderValues(filepath.Clean(dir))
+	values := FolderValues(absolute(dir))
 	for i := range values {
 		values[i].above = true
 	}
 	return values
+}
+
+// absolute returns a path from the root, so that its folders don't depend on the working directory.
+func absolute(path string) string {
+	whole, _ := filepath.Abs(path) // without a working directory, a relative path can't be opened either
+	return whole
 }
 
 // hasFolder reports whether one of some values is that of a column.
@@ -118,7 +124,7 @@ func FilesIn(ctx context.Context, folder string) (sources []Source, bytes int64,
 // isFinished reports whether a folder belongs to an export whose writer has marked it as complete, as Spark and Hadoop
 // do. The marker is above the folders of partitions.
 func isFinished(folder string) bool {
-	for folder = filepath.Clean(folder); ; folder = filepath.Dir(folder) {
+	for folder = absolute(folder); ; folder = filepath.Dir(folder) {
 		if _, err := os.Stat(filepath.Join(folder, "_SUCCESS")); err == nil {
 			return true
 		}

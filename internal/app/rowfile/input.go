@@ -148,6 +148,8 @@ var errEmpty = errors.New("it is empty: the program that wrote it may have faile
 // even if it has no rows. Parquet and Arrow would still have a schema.
 func (in *input) checkEmpty() error {
 	switch format := cmp.Or(in.o.Format, in.Format, ByExtension(in.Name)); {
+	case in.IsPart && in.o.Format == "" && in.Format == Parquet && isFinished(filepath.Dir(in.Name)):
+		return errors.New("it is empty, so it is not Parquet: for a directory of CSV or JSON lines, add --format")
 	case !in.IsPart || format.Binary():
 		return errEmpty
 	case !isFinished(filepath.Dir(in.Name)):

@@ -111,6 +111,6 @@
 //     It fails if a column or field that the table had then is renamed or dropped. In a transaction, the call begins
 //     with the first run, unless the current run has scanned or counted rows. An overwrite without new rows deletes
 //     none, unless it has AllowEmpty. Confirm can only refuse.
-//  13. A new row of an upsert replaces at most one row, and only one with its own declared key, unless the keys of the
-//     call include the declared key, or it has ReplaceAllMatches.
+//  13. A row of an upsert replaces or deletes at most one row, and only one with its own declared key, unless the keys
+//     of the call include the declared key, or it has ReplaceAllMatches.
 package change

@@ -14,8 +14,8 @@ import (
 )
 
 // Unless the keys of an upsert include the declared key, nothing says that they identify a row. They may be a part of
-// the key, such as an id that each tenant has. So such an upsert may replace only one row, and only one with its own
-// declared key (invariant 13).
+// the key, such as an id that each tenant has. So such an upsert may replace or delete only one row, and only one with
+// its own declared key (invariant 13).
 
 // An otherKey is a column of the declared key that isn't among the keys of an upsert.
 type otherKey struct {
@@ -91,12 +91,6 @@ func (m *member) checkSameKey(row int, other otherKey, own, matched value) error
 		schema.QuoteName(name), own, matched, m.adviceForMatches()))
 }
 
-// needsOneMatch reports whether a step may only remove a row if no other row has its key. Without a declared key, a
-// delete may remove several, as one by keys does.
-func (m *member) needsOneMatch(s *step) bool {
-	return m.checksMatches && (s.stored != noRow || len(m.otherKeys) > 0)
-}
-
 // comparesKeys reports whether the member's rows must have the declared keys of the rows that they match. That includes
 // a row that stays because it is newer, or else the member's row would be dropped in favor of another tenant's.
 func (m *member) comparesKeys() bool { return len(m.otherKeys) > 0 && !m.o.InsertOnly }
@@ -136,7 +130,7 @@ func (m *merge) refuseAmongSeveral(s int32) error {
 			return nil
 		}
 		next := m.members[m.steps[s].member]
-		if !next.needsOneMatch(&m.steps[s]) || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
+		if !next.checksMatches || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
 			return nil
 		}
 	}

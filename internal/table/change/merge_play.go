@@ -162,7 +162,7 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 		live, updates = m.replaceNewRows(o, s, live)
 	}
 	several := replaced.several || replaced.old != noRow && s < oldUntil
-	if several && m.members[step.member].needsOneMatch(step) {
+	if several && m.members[step.member].checksMatches {
 		o.amongSeveral = append(o.amongSeveral, s)
 	}
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own

@@ -52,7 +52,7 @@ func upsertMembers(rows, batch []memberRow, o deltaskip.UpsertOptions, isDeclare
 			return matches(r) && !stays(r)
 		})
 		isOther := func(r memberRow) bool { return isDeclared && !next.lacksTenant && r.tenant != next.tenant }
-		amongSeveral := len(removed) > 0 && len(matched) > 1 && (isDeclared || !next.gone)
+		amongSeveral := len(removed) > 0 && len(matched) > 1
 		refused = refused || isChecked && !o.InsertOnly && (amongSeveral || slices.ContainsFunc(matched, isOther))
 		if next.lacksTenant && len(removed) > 0 {
 			next = memberRow{tenant: removed[0].tenant, id: next.id, value: next.value, gone: next.gone}

@@ -304,6 +304,9 @@ func (l *load) explain(err error, first int64) error {
 		if strings.HasPrefix(bad.Reason, "the batch lacks") { // other reasons may quote the user's values
 			what.Reason = withPartial.Replace(bad.Reason)
 		}
+		if rest, ok := strings.CutSuffix(bad.Reason, "writers in the options"); ok {
+			what.Reason = rest + "writers with --zone"
+		}
 		return fmt.Errorf("%s: %s", l.input.Place(first+bad.Row), what.Error())
 	}
 	return base.Explain(l.name, err)

@@ -44,8 +44,8 @@ values, add --partial. To erase them, give them as null, or add --partial=false.
 and each file may lack other columns. Lists and maps are replaced as a whole, so --partial keeps no
 field in them.
 
-Unless --key includes the table's declared key, a row may replace only one row, and only one with
-the same declared key. To remove duplicates, add --replace-all-matches.
+Unless --key includes the table's declared key, a row may replace or delete only one row, and only
+one with the same declared key. To remove duplicates, add --replace-all-matches.
 
 NOT NULL and constraints apply only to the rows that are written. A delete needs only its key. It
 also needs a value for --order-by if the input writes that key, too, or with --keep-newer.
