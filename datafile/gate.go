@@ -123,10 +123,9 @@ type conformed struct {
 // Conform returns the rows of a batch as the table would store them, or a [*RowError] if it can't. Writers do the same,
 // so call it only to look at the stored values, or to learn about a bad row early.
 //
-// The result has the schema of [Table.ArrowSchema]. Columns that the batch lacks have NULL, their default or their
-// generated value, and so have those that single JSON objects lack. An empty string in a partition column is NULL, as
-// in the log. Everything below a NULL is NULL. Arrays that have this form already are not copied. mem may be nil. The
-// caller releases the result.
+// The result has the schema of [Table.ArrowSchema]. If the batch or a JSON object lacks a column, its rows get NULL,
+// the default or the generated value. An empty string in a partition column is NULL, as in the log. Everything below a
+// NULL is NULL. Arrays that have this form already are not copied. mem may be nil. The caller releases the result.
 func (t *Table) Conform(batch arrow.RecordBatch, mem memory.Allocator) (arrow.RecordBatch, error) {
 	r, err := t.conform(batch, zeroed.Allocator(mem))
 	if err != nil {

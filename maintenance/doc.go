@@ -27,7 +27,7 @@ package maintenance
 //  5. No data file or deletion vector is deleted that a version needs which was the newest within
 //     delta.deletedFileRetentionDuration, or that is being committed. garbage.go has the one rule for that.
 //  6. A vacuum deletes only files that the log has removed, or that were provably written for the table.
-//     IncludeForeign adds only those that have the name and the folder of another Delta writer's file.
+//     IncludeForeign adds only files whose name and folder another Delta writer would choose.
 //  7. No deletion and no new checkpoint relies on a checkpoint or commits that contradict a checksum file, unless the
 //     commits explain that file's numbers. [deltalog.Snapshot.Compare] has the cases, and [Findings] report them.
 //     Where no checksum file vouches for a checkpoint, a clean-up compares it with the commits: see log_compare.go.

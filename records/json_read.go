@@ -82,7 +82,7 @@ func (in *jsonInput) position() int64 {
 	return -1
 }
 
-// InferJSON reads all lines, and returns the columns of known, which may be nil, and those that AddColumns would add.
+// InferJSON reads all lines. It returns the known columns and the new ones that AddColumns would add. known may be nil.
 // [ReadJSON] decides a type by the first batch that has the column. InferJSON decides it by all lines.
 func InferJSON(r io.Reader, known *arrow.Schema, o JSONOptions) (*arrow.Schema, error) {
 	o.AddColumns = true

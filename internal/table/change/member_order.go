@@ -122,7 +122,8 @@ func OrderOfTexts(column string, zone *time.Location) func(a, b string) (int, er
 		order, err := rowbuild.CompareTexts(a, b, zone)
 		if err != nil {
 			return 0, fmt.Errorf("column %s has %.60q and %.60q, whose order is unclear: %w; "+
-				"or, if they sort as plain text, say so with CompareText: CompareBytes", schema.QuoteName(column), a, b, err)
+				"or, if they sort as plain text, say so with CompareText: CompareBytes",
+				schema.QuoteName(column), a, b, err)
 		}
 		return order, nil
 	}

@@ -232,7 +232,8 @@ func merged(first, second []arrow.Field) *arrow.Schema {
 func (l *load) findColumns(ctx context.Context) (err error) {
 	l.input.begin("looked at")
 	known := merged(l.columns.Fields(), l.declared)
-	if d := l.definition; l.table == nil || l.addColumns {
+	if l.table == nil || l.addColumns {
+		d := l.definition
 		l.input.AddColumnsOfFolders(slices.Concat(d.PartitionBy, d.ClusterBy, d.Keys, l.key))
 	}
 	if l.columns, err = l.input.Columns(ctx, known); err != nil {
