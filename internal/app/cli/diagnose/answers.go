@@ -13,12 +13,6 @@ import (
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
-// The queries of a scan stay in memory with their programs, so an input beyond these limits takes several scans.
-const (
-	maxScanQueries = 1 << 13
-	maxScanBytes   = 4 << 20 // of their predicates
-)
-
 // An answerer answers the queries of deltaskip files.
 type answerer struct {
 	*app
@@ -28,7 +22,7 @@ type answerer struct {
 
 	waiting  []waitingQuery // for the next scan, in the order of the input
 	searches []*search      // one for each valid query
-	bytes    int            // of the waiting predicates
+	bytes    int64          // estimated memory of the waiting queries
 
 	failed     int
 	firstError error
@@ -64,8 +58,8 @@ func (x *answerer) answerAll(ctx context.Context) error {
 			return cmp.Or(x.answerWaiting(ctx), q.explain(waiting.err))
 		}
 		x.waiting = append(x.waiting, waiting)
-		x.bytes += len(q.Predicate)
-		if len(x.waiting) < maxScanQueries && x.bytes < maxScanBytes {
+		x.bytes += textFootprint(q)
+		if x.bytes < maxScanBytes {
 			continue
 		}
 		if err := x.answerWaiting(ctx); err != nil {
@@ -91,6 +85,7 @@ func (x *answerer) addSearch(sql string) error {
 		x.printPlan(s)
 	}
 	x.searches = append(x.searches, s)
+	x.bytes += treeFootprint(read.Root)
 	return nil
 }
 

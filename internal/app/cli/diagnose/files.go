@@ -45,7 +45,7 @@ size, numRecords, partition values, verdict, and the bounds that the predicates 
 
 --queries answers each line with a JSON object. If a query fails, its answer has an "error", and
 "candidates" is null: any file may match. The other queries are answered, and the exit code is 1.
-The queries share one scan of the log.
+The queries share scans of the log, as many at a time as fit a fixed amount of memory.
 
 JSON lists the files sorted by path. A long list is sorted in TMPDIR.`,
 		Example: `  deltaskip files ./events --where "id < 50 AND site IN ('a', 'b')"

@@ -22,6 +22,8 @@ import (
 type Query struct {
 	ID        any    `json:"id"`
 	Predicate string `json:"predicate"`
+
+	length int // of the line
 }
 
 // An invalidQuery is the error for a query that is at fault itself, so that the next one may succeed.
@@ -56,6 +58,7 @@ func readQueries(ctx context.Context, name string) iter.Seq2[Query, error] {
 				return true
 			}
 			q, err := parseQuery(line)
+			q.length = len(line)
 			if err == nil {
 				return yield(q, nil)
 			}
