@@ -144,7 +144,7 @@ func (c *Checker) against(ctx context.Context, t *candidate, w *winner) (err err
 		return byRows.annotate(err)
 	}
 	if err := c.checkRemovedFiles(ctx, t, w, byRows); err != nil {
-		return err
+		return byRows.annotate(err)
 	}
 	if err := t.checkReadsDeclared(w, byRows); err != nil {
 		return err

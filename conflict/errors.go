@@ -168,7 +168,8 @@ type Conflict struct {
 	Metadata []Difference // METADATA_CHANGE: what the winner changed
 	// Repeats is set for METADATA_CHANGE_BOTH if the transaction writes the same metadata that it read: leave it out.
 	Repeats bool
-	// Marked is set if the added file is not new: the winner removed it and added it again with other rows deleted.
+	// Marked is set if the file is neither new nor gone: the winner removed it, and added it again with more rows in
+	// its deletion vector.
 	Marked bool
 	// Maintenance is set if both transactions only rearrange rows: two maintenance jobs ran at once, and this one may
 	// be skipped this time.
@@ -247,6 +248,9 @@ func (c *Conflict) What() string {
 		}
 		return fmt.Sprintf("another writer created %s: version 0 already exists%s.", table, same)
 	}
+	if c.Marked && c.Reason != SameRows {
+		return c.whatOfMarked(table)
+	}
 	switch c.Kind {
 	case ConcurrentAppend:
 		to := "the root of " + table
@@ -292,6 +296,18 @@ func (c *Conflict) What() string {
 			table, c.Read, c.Predicate)
 	}
 	return fmt.Sprintf("a concurrent transaction has written to %s.", table)
+}
+
+// whatOfMarked is What for a file that only got a deletion vector. Delta's exceptions call it added, or deleted.
+func (c *Conflict) whatOfMarked(table string) string {
+	what := fmt.Sprintf("a concurrent update deleted rows from %s by a deletion vector, in a file", c.where(table))
+	switch c.Kind {
+	case ConcurrentAppend:
+		return fmt.Sprintf("%s that keeps its other rows: %s%s.", what, c.Path, c.readPart(" may contain rows of"))
+	case ConcurrentDeleteRead:
+		return fmt.Sprintf("%s that this transaction read: %s%s.", what, c.Path, c.readPart(", chosen by"))
+	}
+	return fmt.Sprintf("%s that this transaction deletes: %s.", what, c.Path)
 }
 
 func (c *Conflict) where(table string) string {
@@ -373,11 +389,8 @@ func (c *Conflict) Hint() string {
 			"write of this transaction can still land."
 	}
 	hint := hints[c.Reason]
-	if c.Marked && (c.Reason == RangesOverlap || c.Reason == UnpartitionedTable || c.Reason == PartitionsOverlap) {
-		hint = "The file is not new: the winner only deleted rows of it by a deletion vector. With Options.RowLevel " +
-			"(--row-level), transactions that delete different rows of one file can both commit. One that only " +
-			"read the file needs Transaction.ByRows (--mode exact --removed-rows). An Engine needs Open for both. Or " +
-			"retry the operation."
+	if c.RowsMayClear() {
+		hint = markedHint
 	}
 	if c.Repeats {
 		hint = "This transaction writes the same metadata that it read. Leave the metadata out of the commit."
@@ -393,6 +406,25 @@ func (c *Conflict) Hint() string {
 	}
 	return hint
 }
+
+// RowsMayClear reports whether the winner only marked rows of the file, and the check didn't compare these rows with
+// the transaction's. Options.RemovedRows or Options.RowLevel may then clear the conflict.
+func (c *Conflict) RowsMayClear() bool {
+	switch c.Reason {
+	case WholeTableRead, EmptyReadPredicates, SameRows, ReaddedFile:
+		return false
+	case RowsMatch: // in an added file, the matching row is one that the winner left alone
+		return c.Marked && c.Kind == ConcurrentAppend
+	case FileRemoved, FileRemovedTwice:
+		return c.Marked && c.Note == ""
+	}
+	return c.Marked
+}
+
+const markedHint = "The file is not new: the winner only deleted rows of it by a deletion vector. With " +
+	"Options.RowLevel (--row-level), transactions that delete different rows of one file can both commit. One that " +
+	"only read the file needs Transaction.ByRows (--mode exact --removed-rows), and the file among its ReadFiles. An " +
+	"Engine needs Open for both. Or retry the operation."
 
 var hints = map[Reason]string{
 	WholeTableRead: "The transaction read the whole table, so every added file conflicts. A scan without a filter " +

@@ -84,6 +84,9 @@ func (c *Checker) reachInto(ctx context.Context, t *candidate, w *winner) (found
 		if t.read.removes.get(path) != nil {
 			r.RemovedTwice++
 		}
+		if w.onlyMarks(path) {
+			r.Marked++
+		}
 	}
 	if r.Shared, r.Err = (&rowCheck{c: c, t: t, w: w}).sharedFiles(ctx); r.Err != nil {
 		return found

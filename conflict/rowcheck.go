@@ -200,16 +200,16 @@ func (r *rowCheck) unsettled(ctx context.Context, f *changedFile, err error) err
 	return ctx.Err()
 }
 
-// annotate completes a conflict over an added file: it adds whether the winner only marked rows of the file, and why
-// the file is not settled.
+// annotate completes a conflict over a file: it adds whether the winner only marked rows of the file, and why the file
+// is not settled.
 func (r *rowCheck) annotate(err error) error {
 	c, ok := errors.AsType[*Conflict](err)
 	if !ok {
 		return err
 	}
 	path := dataFileOf(c.Path)
-	c.Marked = r.w.removeOf(path) != nil
-	if f := r.files[path]; f != nil && c.Note == "" {
+	c.Marked = r.w.onlyMarks(path)
+	if f := r.files[path]; f != nil && c.Note == "" && c.Kind == ConcurrentAppend {
 		c.Note = f.note
 	}
 	return err

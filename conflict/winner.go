@@ -293,6 +293,23 @@ func (w *winner) removeOf(file dataFile) *action.Remove {
 	return nil
 }
 
+// onlyMarks reports whether the winner removes a file, and adds it again with more deleted rows. It is for messages.
+func (w *winner) onlyMarks(file dataFile) bool {
+	removed := w.removeOf(file)
+	if removed == nil {
+		return false
+	}
+	place, isAdded := w.addedFiles().byFile[file]
+	if !isAdded {
+		return false
+	}
+	added, err := w.Add(place)
+	if err != nil || added.DeletionVector == nil {
+		return false
+	}
+	return removed.DeletionVector == nil || added.DeletionVector.Cardinality > removed.DeletionVector.Cardinality
+}
+
 // addedFiles returns the index of the adds.
 func (w *winner) addedFiles() *addedFiles {
 	return w.added.must(func() *addedFiles {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 )
 
@@ -86,6 +88,33 @@ func TestSituationsOfRows(t *testing.T) {
 		says(t, exitConflict, []string{"check", table, "--txn", whole, "--mode", "stats", "--row-level"},
 			"both changed f: this transaction removes the whole file, and only rows that both sides mark by deletion "+
 				"vectors can be merged")
+	})
+	t.Run("a job only read the file that the winner marks", func(t *testing.T) {
+		table := writeTable(t, features)
+		f := writeRows(t, table, "f", 0, 10, 20, 30)
+		writeCommit(t, table, 1, f)
+		writeCommit(t, table, 2, lines(info("DELETE"), marked(t, table, f, 1)))
+		for _, where := range []string{"id = 20", "id = 25", "id % 20 = 0"} {
+			check := []string{"check", table, "--read-version", "1", "--where", where}
+			for _, mode := range []string{"off", "stats", "exact"} {
+				inMode := append(slices.Clone(check), "--mode", mode)
+				says(t, exitConflict, inMode, "deleted rows from the table",
+					"check with --mode exact --removed-rows", "deleted rows of 1 file by deletion vectors")
+				out, _, _ := deltaskip(t, append(inMode, "--json")...)
+				var answer diagnose.CheckJSON
+				err := json.Unmarshal([]byte(out), &answer)
+				if err != nil || !answer.Marked || !strings.Contains(answer.Hint, "--removed-rows") ||
+					!strings.Contains(answer.Remedies[0].Text, "--removed-rows") ||
+					strings.Contains(answer.Message, "were added") {
+					t.Errorf("%s in mode %s: %s", where, mode, out)
+				}
+			}
+			says(t, exitDone, append(check, "--mode", "exact", "--removed-rows"))
+		}
+		out, _, code := deltaskip(t, "check", table, "--where", "id = 10", "--mode", "exact", "--removed-rows", "--json")
+		if code != exitConflict || strings.Contains(out, "--removed-rows") {
+			t.Errorf("the winner deleted the row that was read: exit %d: %s", code, out)
+		}
 	})
 	t.Run("06 erasure of one key, of which ranges say nothing", func(t *testing.T) {
 		table := writeTable(t, sites(``, ``))

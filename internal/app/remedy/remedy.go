@@ -35,6 +35,8 @@ type Job struct {
 	Engines    []exception.Engine // that the job may have run on
 	Message    *exception.Message // its error; nil if that is unknown
 
+	RemovedRows bool // the check has compared the rows that winners deleted
+
 	Txn *conflict.Transaction // with its reads; nil if they are unknown
 	// Filter is the ON condition of a MERGE that reads the whole table nevertheless; otherwise nil.
 	Filter    predicate.Expr
@@ -45,6 +47,9 @@ type Job struct {
 	Current  *action.Metadata   // of the newest version
 	Zone     *time.Location     // of partition values; nil if it is unknown
 }
+
+const compareRows = "The winner only deleted rows of the file by a deletion vector. If the job read none of these " +
+	"rows, a writer that compares rows can commit. To find out, check with --mode exact --removed-rows."
 
 // For returns what helps against the job's conflict. For conflicts that aren't about data it needs the job's message,
 // and returns nil without one: then the conflict's hint says what to do.
@@ -59,6 +64,9 @@ func For(ctx context.Context, job Job) []Remedy {
 	}
 	s := newSituation(ctx, job)
 	var list []Remedy
+	if job.Conflict.RowsMayClear() && !job.RemovedRows && job.Txn != nil {
+		list = append(list, Remedy{For: "deltaskip", Text: compareRows})
+	}
 	for _, engine := range job.Engines {
 		for _, r := range s.on(engine) {
 			r.For = engine.String()

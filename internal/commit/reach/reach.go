@@ -9,6 +9,7 @@ import "github.com/deltaskip/deltaskip/deletionvector"
 type Winner struct {
 	Version       int64
 	Adds, Removes int
+	Marked        int // files that only got more deleted rows; they count among both Adds and Removes
 	// Rearranged is set if the winner only moved rows between files: it adds and removes files, all with dataChange
 	// false.
 	Rearranged bool

@@ -44,6 +44,7 @@ type checkFlags struct {
 	rowLevel, removedRows, rearranged, compaction bool
 
 	modeGiven bool
+	zone      *time.Location         // of the job's session; nil without --zone
 	messages  []*exception.Message   // from errorFile
 	retries   []int64                // newest first: the commits that are later attempts of the job itself
 	filter    predicate.Expr         // the ON condition of a MERGE that reads the whole table
@@ -236,6 +237,7 @@ func (a *app) check(ctx context.Context, dir string, f checkFlags) error {
 		return err
 	}
 	txn.Env = predicate.Env{Zone: zone, Alias: f.alias}
+	f.zone = a.Writers(zone)
 	c := &checking{
 		table: dir, log: log, txn: txn, recorded: f.txn != "", steps: &base.Steps{App: a.App},
 		options: conflict.Options{
@@ -393,7 +395,9 @@ func (f *checkFlags) addReads(ctx context.Context, txn *conflict.Transaction, re
 		return err
 	}
 	for _, sql := range f.wheres.sql {
-		c, err := base.ParseRead(sql, table, txn.Env)
+		given := txn.Env
+		given.Zone = f.zone
+		c, err := base.ParseRead(sql, table, given)
 		if err != nil {
 			return base.InputError{Err: fmt.Errorf("--where: %w", err)}
 		}
@@ -552,6 +556,7 @@ type CheckJSON struct {
 	TxnID          string       `json:"winnerTxnId,omitempty"`
 	IsolationLevel string       `json:"isolationLevel,omitempty"`
 	Path           string       `json:"path,omitempty"`
+	Marked         bool         `json:"marked,omitempty"` // the winner only gave that file a deletion vector
 	Partition      string       `json:"partition,omitempty"`
 	Read           *int         `json:"read,omitempty"`
 	Predicate      string       `json:"predicate,omitempty"`
@@ -615,6 +620,7 @@ func newCheckJSON(r conflict.Result, err error, seen events) CheckJSON {
 		out.TxnID = c.Winner.TxnID
 		out.IsolationLevel = c.Isolation.Level.String()
 		out.Path = c.Path
+		out.Marked = c.Marked
 		out.Partition = c.Partition
 		out.Predicate = c.Predicate
 		out.Conjunct = c.Conjunct

@@ -272,7 +272,9 @@ func (c *checking) printWhatIf(w *bufio.Writer, r conflict.Result, all bool) {
 			line(fmt.Sprintf("mode %s, %s: %s", other.question.Mode, other.question.Level, inWords(other.verdict)))
 		}
 	}
-	if n := c.reached(); r.Conflict != nil && r.Conflict.Kind == conflict.ConcurrentAppend && n > 0 &&
+	// Mode exact alone never clears a file that was read, and that the winner has marked.
+	isAdded := r.Conflict != nil && r.Conflict.Kind == conflict.ConcurrentAppend && !r.Conflict.Marked
+	if n := c.reached(); isAdded && n > 0 &&
 		(c.options.Mode == conflict.Stats || all && c.options.Mode == conflict.Off) {
 		line(fmt.Sprintf(
 			"mode exact: not tried; it would read the rows of %s. That helps where ranges don't, as with UUIDs or "+
@@ -324,6 +326,10 @@ func (c *checking) printWinner(w *bufio.Writer, r reach.Winner) {
 	base.Wrap(w, 0, 2, fmt.Sprintf("%s%s", commit, blind))
 	if r.Rearranged {
 		base.Wrap(w, 2, 2, "only rearranged rows: all files that it adds or removes have dataChange=false")
+	}
+	if r.Marked > 0 {
+		base.Wrap(w, 2, 2, fmt.Sprintf("deleted rows of %s by deletion vectors; the log has each such file as removed "+
+			"and added again", base.Count(r.Marked, "file")))
 	}
 	if r.Err == nil {
 		c.printAdded(w, r)
@@ -551,6 +557,7 @@ type reachJSON struct {
 	commitJSON
 	Adds         int               `json:"adds"`
 	Removes      int               `json:"removes"`
+	Marked       int               `json:"marked,omitempty"` // files among both that only got a deletion vector
 	Rearranged   bool              `json:"rearranged,omitempty"`
 	Exempt       string            `json:"exempt,omitempty"` // why the added files don't count
 	Skipped      skippedJSON       `json:"skipped"`
@@ -603,7 +610,7 @@ func (out *CheckJSON) explain(c *checking) {
 func newReachJSON(commit conflict.WinnerInfo, r reach.Winner) reachJSON {
 	out := reachJSON{
 		commitJSON: newCommitJSON(commit), Adds: r.Adds, Removes: r.Removes, Rearranged: r.Rearranged,
-		Exempt:  r.Exempt,
+		Marked: r.Marked, Exempt: r.Exempt,
 		Skipped: skippedJSON{r.SkippedByPartition, r.SkippedByStats}, Reached: r.Reached(), RemovedRead: r.RemovedRead,
 		RemovedTwice: r.RemovedTwice,
 	}

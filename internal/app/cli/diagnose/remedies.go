@@ -20,6 +20,7 @@ func (c *checking) remedies(ctx context.Context, found *conflict.Conflict) []rem
 	job := remedy.Job{
 		Conflict: found, Engines: c.engines(), Txn: c.txn, Filter: c.filter, Selecting: c.selecting,
 		Table: base.SqlName(c.table), Snapshot: c.snapshot, Current: c.txn.Metadata, Zone: c.options.PartitionZone,
+		RemovedRows: c.options.RemovedRows,
 	}
 	if head, err := c.log.Head(ctx); err == nil { // otherwise, the version that was read has to do
 		job.Current = head.Metadata
