@@ -180,6 +180,14 @@ func TestErrorsPointAtTheColumn(t *testing.T) {
 	}
 }
 
+func TestPrintedPredicateIsNoSQL(t *testing.T) {
+	for _, text := range []string{"city#17 IN (Portland, ME,Salem)", "((id#1L < 5) OR flag#2)", "isnull(a#1.b)"} {
+		if _, err := Parse(text, ParseOptions{}); err == nil || !strings.Contains(err.Error(), "leave out the ids") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestEachLevelOfNestingCountsOnce(t *testing.T) {
 	const limit = 500
 	for opening, closing := range map[string]string{

@@ -111,6 +111,10 @@ func (p *parser) peek() token {
 }
 
 func (p *parser) unexpected(wanted string) error {
+	if p.tok.kind == tokenInvalid && p.tok.text == "#" && p.tok.start == p.prevEnd && p.peek().kind == tokenNumber {
+		return p.lexer.fail(p.tok.start, "Spark prints such ids behind columns, but what it prints isn't SQL and may "+
+			"have several meanings: leave out the ids, and write constants as in site IN ('a', 'b')")
+	}
 	found := "the end of the text"
 	if p.tok.kind != tokenEOF {
 		found = strconv.Quote(p.lexer.sql[p.tok.start:p.tok.end])

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,6 +51,9 @@ func TestConditionsAsPeopleHaveThem(t *testing.T) {
 		{where: "site#438 = 'berlin'", code: exitConflict},
 		{where: "(site#438 = berlin)", code: exitConflict},
 		{where: `["(id#1L < 5)","(site#438 = berlin)"]`, code: exitConflict},
+		{where: "NOT site#1 IN (berlin, DE,paris)", code: exitConflict, says: "may have several meanings"},
+		{where: "day#2 IN (2026-01-30,2026-01-31)", code: exitConflict},
+		{where: "DELETE FROM events WHERE site#1 IN (berlin,paris)", code: exitConflict, says: "DELETE that"},
 		{where: "site=berlin", code: exitConflict},
 		{where: "[site=berlin, day=2026-01-31]", code: exitConflict},
 		{where: "site=berlin/day=2026-01-31", code: exitConflict},
@@ -67,6 +72,10 @@ func TestConditionsAsPeopleHaveThem(t *testing.T) {
 		{where: "((id#2L = id#8L) AND (site#1 = New York))", code: exitDone},
 		{where: "day = arrow_cast('2026-02-01', 'Date32')", code: exitDone},
 		{where: "DELETE FROM events WHERE site = 'New York';", code: exitDone},
+		{where: "site#1 IN (New York,paris)", code: exitDone},
+		{where: "site#1 LIKE berli_ ", more: []string{"--mode", "stats"}, code: exitDone},
+		{where: "id#1L INSET 10, 11, 12", code: exitDone},
+		{where: "DELETE FROM events WHERE site = 'id#1'", code: exitDone},
 		{where: "site=New%20York", code: exitDone},
 		{where: "[site=New York]", code: exitDone},
 		{where: "day = DATE '2026-02-01'", code: exitDone},
@@ -74,6 +83,7 @@ func TestConditionsAsPeopleHaveThem(t *testing.T) {
 			code: exitDone},
 		// Refused.
 		{where: `"id" < 5`, code: exitUsage, says: "write `id` for the column"},
+		{where: "(idd#1 < 5)", code: exitUsage, says: "nor a printed condition on columns of the table"},
 		{where: "idd < 5", code: exitUsage, says: "did you mean id"},
 		{where: "site = ‘berlin’", code: exitUsage, says: "write site = 'berlin'"},
 		{where: "site = “berlin”", code: exitUsage, says: "write site = 'berlin'"},
@@ -121,6 +131,37 @@ func TestPartitionsAreNotMistakenForSQL(t *testing.T) {
 		if out, stderr, got := deltaskip(t, "check", table, "--read-version", "1", "--where", where); got != code {
 			t.Errorf("%s: exit %d, want %d: %s%s", where, got, code, out, stderr)
 		}
+	}
+}
+
+// TestRowsNeedOneMeaning: each command that takes rows refuses a printed condition with several meanings.
+func TestRowsNeedOneMeaning(t *testing.T) {
+	table := filepath.Join(t.TempDir(), "t")
+	rows := writeFile(t, "rows.csv", "id,city,ts\n1,Portland,2024-11-03T05:30:00Z\n2,Salem,2024-01-01T05:00:00Z\n")
+	if _, stderr, code := deltaskip(t, "append", table, rows, "--create"); code != exitDone {
+		t.Fatal(stderr)
+	}
+	for _, where := range [][]string{
+		{"city#2 IN (Portland, ME,Salem)"},
+		{"(ts#3 = 2024-01-01 00:00:00)"},
+		{"(ts#3 = 2024-11-03 01:30:00)", "--zone", "America/New_York"},
+	} {
+		for _, command := range [][]string{
+			{"read", table},
+			{"delete", table, "--yes"},
+			{"update", table, "--set", "id=0", "--yes"},
+			{"overwrite", table, rows, "--yes"},
+		} {
+			_, stderr, code := deltaskip(t, slices.Concat(command, []string{"--where"}, where)...)
+			if code != exitUsage || !strings.Contains(stderr, "write it as SQL") {
+				t.Errorf("%s --where %s: exit %d: %s", command[0], where, code, stderr)
+			}
+		}
+	}
+	_, stderr, code := deltaskip(t,
+		"delete", table, "--yes", "--where", "(ts#3 = 2024-01-01 00:00:00)", "--zone", "America/New_York")
+	if left, _, _ := deltaskip(t, "read", table, "--columns", "id", "--format", "csv"); left != "id\n1\n" {
+		t.Errorf("exit %d, and these rows are left: %s%s", code, left, stderr)
 	}
 }
 

@@ -198,3 +198,25 @@ func arrowCast(x predicate.Expr, to string, table *schema.Table) (_ predicate.Ex
 	}
 	return x, false
 }
+
+func quoted(e predicate.Expr) bool {
+	l, ok := e.(*predicate.Literal)
+	return ok && l.Value.Type.Kind == schema.String && !l.Value.Null
+}
+
+func isTextual(k schema.Kind) bool {
+	switch k {
+	case schema.String, schema.Date, schema.Timestamp, schema.TimestampNTZ:
+		return true
+	}
+	return false
+}
+
+func isNumber(k schema.Kind) bool {
+	switch k {
+	case schema.Boolean, schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Float, schema.Double,
+		schema.Decimal:
+		return true
+	}
+	return false
+}

@@ -23,9 +23,9 @@
 //     blind append by an engine that derives isBlindAppend from the reads, an operation that only moves rows
 //     (OPTIMIZE), and one that only changes metadata. Any other commit counts as having read what the caller declares
 //     (Options.BranchReads) or, without a declaration, the whole table.
-//  3. Estimates err towards more reads: a conjunct whose text is ambiguous, because it could mean a column or another
-//     literal, is dropped, which widens the read. Estimates still miss what a commit read besides the predicate of its
-//     operation, and the files that it read and left unchanged.
+//  3. Estimates err towards more reads: a text with several meanings counts with all of them, or is dropped, which
+//     widens the read. Estimates still miss what a commit read besides the predicate of its operation, and the files
+//     that it read and left unchanged.
 //  4. Commits are processed in version order, and a few are read ahead. Memory holds the commits in progress, and one
 //     record for each of the others.
 package history

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -11,11 +12,7 @@ import (
 
 // A Logged is a predicate that was copied from a table's history.
 type Logged struct {
-	Expr  predicate.Expr // TRUE for all rows that were read, and maybe for more
-	Merge bool           // it had columns of another table, which Expr leaves out
-	Keys  []string       // the columns that must equal the other table's columns of the same name
-	// Assumed has the columns that count as the table's, although they may be those of a MERGE's source.
-	Assumed []string
+	Expr predicate.Expr // TRUE for all rows that were read, and maybe for more
 	// Unreadable says that no part of a text of delta-rs has only one meaning, so that Expr is TRUE for all rows.
 	Unreadable bool
 	// Cut says that the log has only a part of the text, so that Expr is TRUE for all rows.
@@ -28,10 +25,10 @@ var deltaRSCall = regexp.MustCompile(`\b(arrow_cast|get_field)\(`)
 // deltaRSDecimal matches a decimal as delta-rs logs it. In Spark SQL, the same text is another number.
 var deltaRSDecimal = regexp.MustCompile(`'-?\d+'::decimal\(\d+, [1-9]`)
 
-// ParseLogged reads the parameter predicate of a commit by any writer. It returns nil for plain SQL, for what
-// [ParsePrinted] reads without an assumption, and for a text that has no form of a log.
+// ParseLogged reads the parameter predicate of a commit by any writer. It returns nil for plain SQL, for what package
+// catalyst reads, and for a text that has no form of a log.
 func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, error) {
-	parts := conjunctsOf(text)
+	parts := ConjunctsOf(text)
 	if len(parts) == 0 {
 		return nil, nil
 	}
@@ -45,8 +42,8 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 		switch {
 		case err == nil:
 			conjuncts = append(conjuncts, e)
-		case Printed(part):
-			return parseLoggedMerge(parts, table, env)
+		case catalyst.Printed(part):
+			return nil, nil
 		case isList:
 			return nil, err
 		}
@@ -73,23 +70,9 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 // isCut reports whether the log has only a part of a predicate.
 func isCut(conjuncts []string) bool { return slices.ContainsFunc(conjuncts, operation.IsCut) }
 
-func isOfDeltaRS(sql string) bool {
-	return deltaRSCall.MatchString(stringOrID.ReplaceAllString(sql, ""))
-}
+// quotedText matches a string, or a name in double quotes.
+var quotedText = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`)
 
-// parseLoggedMerge is ParseLogged for a condition as Catalyst prints it, which may be that of a MERGE.
-func parseLoggedMerge(printed []string, table *schema.Table, env predicate.Env) (*Logged, error) {
-	j := newJoin(printed, table)
-	isMerge := j.hasSource()
-	parts := j.parts
-	if isMerge {
-		parts = j.targetParts()
-	} else if !j.comparesColumns() {
-		return nil, nil
-	}
-	e, err := parsePrinted(parts, table, env)
-	if err != nil {
-		return nil, err
-	}
-	return &Logged{Expr: e, Merge: isMerge, Keys: j.keys, Assumed: j.unprovenColumns(parts)}, nil
+func isOfDeltaRS(sql string) bool {
+	return deltaRSCall.MatchString(quotedText.ReplaceAllString(sql, ""))
 }

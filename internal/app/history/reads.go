@@ -83,7 +83,7 @@ func estimate(c *deltalog.Commit, table *schema.Table, env predicate.Env) (Reads
 	}
 	blind := c.Info.IsBlindAppend()
 	parameters := c.Info.OperationParameters()
-	conjuncts := conjunctsOf(parameters["predicate"])
+	conjuncts := ConjunctsOf(parameters["predicate"])
 	operation := strings.ToUpper(c.Info.Operation())
 	switch {
 	case blind != nil && *blind && len(c.Removes) == 0:
@@ -135,8 +135,8 @@ func changesData(c *deltalog.Commit) (bool, error) {
 	return false, nil
 }
 
-// conjunctsOf takes apart the parameter predicate: one text, or a JSON list of them.
-func conjunctsOf(parameter string) []string {
+// ConjunctsOf takes apart the parameter predicate: one text, or a JSON list of them.
+func ConjunctsOf(parameter string) []string {
 	var list []string
 	if strings.HasPrefix(parameter, "[") && json.Unmarshal([]byte(parameter), &list) == nil {
 		return list

@@ -7,9 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -41,45 +40,10 @@ func TestParseConjunct(t *testing.T) {
 		text, usable string
 		dropped      bool
 	}{
-		// As Catalyst prints trees.
-		{text: "(id#1503L = 2)", usable: "id = 2"},
-		{text: "id#39L IN (5,6,7)", usable: "id IN (5, 6, 7)"},
-		{text: "((id#4468 > 6) AND (id#4468 < 9))", usable: "id > 6 | id < 9"},
-		{text: "((id#697L % cast(2 as bigint)) = cast(0 as bigint))",
-			usable: "(id % CAST(2 AS bigint)) = CAST(0 AS bigint)"},
-		{text: "(the x#58533 > 100)", usable: "`the x` > 100"},
-		{text: "(a#4224.b >= 505)", usable: "a.b >= 505"},
-		{text: "(a#4224.s = du bist)", usable: "a.s = 'du bist'"},
-		{text: "(ID#1 < -5)", usable: "ID < -5"},
-		{text: "(f#1 < -1.0E300)", usable: "f < -1E+300D"},
-		{text: "(flag#12 = false)", usable: "flag = FALSE"},
-		{text: "NOT flag#12", usable: "NOT flag"},
-		{text: "isnull(name#103768)", usable: "isnull(name)"},
-		{text: "(name#40 = Dennis)", usable: "name = 'Dennis'"},
-		{text: "(name#40 = name)", usable: "name = 'name'"},
-		{text: "(name#40 = New York)", usable: "name = 'New York'"},
-		{text: "NOT (name#40 = )", usable: "NOT (name = '')"},
-		{text: "(name#40 > 5)", usable: "name > '5'"},
-		{text: "(abc < name#40)", usable: "'abc' < name"},
-		{text: "(name#40 = null)", usable: "name = 'null'"},
-		{text: "(name#40 = a AND b)", usable: "name = 'a AND b'"},
-		{text: "name#1 IN (a,b)", usable: "name IN ('a', 'a,b', 'b')"},
-		{text: "Contains(name#7, zz)", usable: "contains(name, 'zz')"},
-		{text: "(day#5 >= 2024-02-01)", usable: "day >= '2024-02-01'"},
-		{text: "(at#5 > 2024-01-01 00:00:00.1241)", usable: "at > '2024-01-01 00:00:00.1241'"},
-		{text: "((id#1L < 5) AND (name#2 LIKE a%))", dropped: true},
-		{text: "(name#40 = it's)", dropped: true},
-		{text: "(name#40 = '')", dropped: true},
-		{text: `(name#40 = "(")`, dropped: true},
-		{text: "(name#40 = )--)", dropped: true},
-		{text: "(name#40 = )/*)", dropped: true},
-		{text: "(name#40 = f(x))", dropped: true},
-		{text: "(cast(id#165024L as string) = 7)", dropped: true},
-		{text: "(cast(day#1 as string) = 2024-01-01)", dropped: true},
-		{text: "(day#5 >= someday)", dropped: true},
-		{text: "(upper(name#40) = EU)", dropped: true},
-		{text: "(upper(name#40) = name)", dropped: true},
-		{text: "(id#199933L < cast(scalar-subquery#199935 [] as bigint))", dropped: true},
+		// As Catalyst prints trees. Invariant 3.
+		{text: "((id#4468 > 6) AND (name#40 = New York))", usable: "id > 6 | name = 'New York'"},
+		{text: "((id#1L < 5) AND NOT name#2 IN (a,b))", usable: "id < 5", dropped: true},
+		{text: "(name#40 = null)", usable: "(name = 'null') OR (name = NULL)", dropped: true},
 		{text: "(gone#7 = 1)", dropped: true},
 		{text: "(id#6633 = source_id#6635)", dropped: true},
 		// As SQL.
@@ -106,48 +70,6 @@ func TestParseConjunct(t *testing.T) {
 		})
 	}
 }
-
-// TestCatalystTextIsNeverNarrower: what a literal of any text may have been, the row that it matches is matched by what
-// is read back. Invariant 3.
-func TestCatalystTextIsNeverNarrower(t *testing.T) {
-	table := testSchema(t)
-	name, err := table.Lookup("name")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		texts := rapid.SliceOfN(rapid.StringMatching(
-			`[a-c ,.()#'"\\0-9-]{0,6}|''|\)--|\)/\*|"\("|null|name|id|x AND y|2024-01-01`), 1, 4).Draw(t, "literals")
-		var printed string
-		switch form := rapid.SampledFrom([]string{"=", "<=", ">=", "IN", "StartsWith", "left"}).Draw(t, "form"); form {
-		case "IN":
-			printed = "name#7 IN (" + strings.Join(texts, ",") + ")"
-		case "StartsWith":
-			printed = "StartsWith(name#7, " + texts[0] + ")"
-		case "left":
-			printed = "(" + texts[0] + " <= name#7)"
-		default:
-			printed = "(name#7 " + form + " " + texts[0] + ")"
-		}
-		usable, _ := parseConjunct(printed, table, predicate.Env{})
-		for _, e := range usable {
-			p, err := predicate.Bind(e, table, predicate.Env{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, text := range texts[:1] {
-				v, err := p.Eval(row{name: predicate.StringOf(text)})
-				if err != nil || v.Null || v.I == 0 {
-					t.Fatalf("%s was read as %s, which is not TRUE for %q (%v)", printed, e, text, err)
-				}
-			}
-		}
-	})
-}
-
-type row map[*schema.Column]predicate.Value
-
-func (r row) Value(c *schema.Column) predicate.Value { return r[c] }
 
 func TestReadsOf(t *testing.T) {
 	table := testSchema(t)
@@ -186,11 +108,11 @@ func TestReadsOf(t *testing.T) {
 			"id = 2", ""},
 		{"DELETE of everything", []string{info("DELETE", `"predicate":"[]"`, ``), remove}, Whole, "whole table", ""},
 		{"UPDATE by half a predicate",
-			[]string{info("UPDATE", `"predicate":"[\"(id#1L = 2)\",\"(upper(name#3) = A)\"]"`, ``), add, remove},
+			[]string{info("UPDATE", `"predicate":"[\"(id#1L = 2)\",\"(soundex(name#3) = A)\"]"`, ``), add, remove},
 			Predicate, "id = 2", "can't be reconstructed"},
 		{"UPDATE by nothing usable",
-			[]string{info("UPDATE", `"predicate":"[\"(upper(name#3) = A)\"]"`, ``), add, remove}, Unknown,
-			"unknown", "upper(name) = A"},
+			[]string{info("UPDATE", `"predicate":"[\"(soundex(name#3) = A)\"]"`, ``), add, remove}, Unknown,
+			"unknown", "(soundex(name#3) = A)"},
 		{"MERGE that only joins", []string{info("MERGE", `"predicate":"[\"(id#1L = id#2L)\"]"`, ``), add, remove},
 			Whole, "whole table", ""},
 		{"MERGE with constants",
@@ -214,9 +136,9 @@ func TestReadsOf(t *testing.T) {
 			},
 			Whole, "whole table", ""},
 		{"MERGE with a part that can't be read",
-			[]string{info("MERGE", `"predicate":"[\"((id#1L < 5) AND (upper(name#3) = A))\"]"`, ``), add, remove},
+			[]string{info("MERGE", `"predicate":"[\"((id#1L < 5) AND (soundex(name#3) = A))\"]"`, ``), add, remove},
 			Predicate, "id < 5",
-			"upper"},
+			"soundex"},
 		{"MERGE by delta-rs",
 			[]string{
 				info("MERGE", `"predicate":"name = 'a'","mergePredicate":"t.id = s.id AND t.name = 'a'"`, ``), add,
@@ -345,7 +267,7 @@ func TestPrintedMergeHasTwoTables(t *testing.T) {
 		if reads.String() != want {
 			t.Errorf("%s: %s, want %s", text, reads, want)
 		}
-		if e, err := ParsePrinted(text, testSchema(t), predicate.Env{}); err == nil {
+		if e, err := catalyst.Exact([]string{text}, testSchema(t), predicate.Env{}); err == nil {
 			t.Errorf("%s counts as exactly %s", text, e)
 		}
 	}

@@ -1,14 +1,17 @@
 package base
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -41,15 +44,43 @@ func (c *Condition) Env(env predicate.Env) predicate.Env {
 const maxPastedBytes = 1 << 20
 
 // ParseCondition reads a predicate in the forms that people have: in SQL, with or without the statement around it, as
-// Spark prints it (site#438 = 'a'), or as the partition that an error names (site=berlin).
+// Spark prints it (site#438 = a), or as the partition that an error names (site=berlin). It refuses a printed text that
+// has several meanings. env.Zone is nil unless the user has named a zone.
 func ParseCondition(text string, table *schema.Table, env predicate.Env) (*Condition, error) {
-	return parseCondition(text, table, env, false)
+	return conditionParser{table: table, env: env, printed: exactPrinted}.parse(text)
 }
 
-// parseCondition is like ParseCondition. If the text is a part of a statement, it can't be another one.
-func parseCondition(text string, table *schema.Table, env predicate.Env, inStatement bool) (*Condition, error) {
-	text = strings.TrimRight(strings.TrimSpace(text), "; \t\r\n")
-	if e := ParsePartition(text, table, env); e != nil {
+type conditionParser struct {
+	table *schema.Table
+	env   predicate.Env
+	// printed reads the conjuncts that Spark has printed.
+	printed     func([]string, *schema.Table, predicate.Env) (*Condition, error)
+	inStatement bool // the text is a part of a statement, so it can't be another one
+}
+
+func exactPrinted(conjuncts []string, table *schema.Table, env predicate.Env) (*Condition, error) {
+	e, err := catalyst.Exact(conjuncts, table, env)
+	if err != nil {
+		return nil, err
+	}
+	return &Condition{Text: e.String(), Expr: e}, nil
+}
+
+// printedConjuncts takes apart a printed text. Spark prints nothing behind a pattern or a set, so what follows them in
+// the given text belongs to their last string.
+func printedConjuncts(trimmed, given string) []string {
+	isList := strings.HasPrefix(trimmed, "[")
+	if !isList && (strings.Contains(trimmed, " LIKE ") || strings.Contains(trimmed, " INSET ")) {
+		return []string{strings.TrimRight(strings.TrimLeft(given, " \t\r\n"), "\r\n")}
+	}
+	return history.ConjunctsOf(trimmed)
+}
+
+func (p conditionParser) parse(given string) (*Condition, error) {
+	text := strings.TrimRight(strings.TrimSpace(given), "; \t\r\n")
+	session := p.env
+	session.Zone = cmp.Or(session.Zone, time.UTC)
+	if e := ParsePartition(text, p.table, session); e != nil {
 		return &Condition{Text: e.String(), Expr: e}, nil
 	}
 	e, err := predicate.Parse(text, predicate.ParseOptions{})
@@ -62,18 +93,15 @@ func parseCondition(text string, table *schema.Table, env predicate.Env, inState
 	switch s, bad := parseStatement(text); {
 	case bad != nil:
 		return nil, bad
-	case s != nil && !inStatement:
-		return s.read(table, env)
+	case s != nil && !p.inStatement:
+		return p.statement(s)
 	case s != nil && s.operation != "":
 		return nil, fmt.Errorf("there is a %s after WHERE: give one statement, or only its condition", s.operation)
 	case len(text) > maxPastedBytes:
 		return nil, err
 	}
-	if history.Printed(text) {
-		if e, err = history.ParsePrinted(text, table, env); err != nil {
-			return nil, err
-		}
-		return &Condition{Text: e.String(), Expr: e}, nil
+	if catalyst.Printed(text) {
+		return p.printed(printedConjuncts(text, given), p.table, p.env)
 	}
 	if straight := straightQuotes.Replace(text); straight != text {
 		if _, bad := predicate.Parse(straight, predicate.ParseOptions{}); bad == nil {
@@ -98,11 +126,12 @@ var straightQuotes = strings.NewReplacer(
 	"»", "'",
 )
 
-// read returns the condition of a statement.
-func (s *statement) read(table *schema.Table, env predicate.Env) (c *Condition, err error) {
+// statement returns the condition of a statement.
+func (p conditionParser) statement(s *statement) (c *Condition, err error) {
+	p.inStatement = true
 	c = &Condition{Text: "true", Expr: predicate.Lit(true), Whole: true}
 	if s.condition != "" {
-		if c, err = parseCondition(s.condition, table, env, true); err != nil {
+		if c, err = p.parse(s.condition); err != nil {
 			return nil, err
 		}
 	}

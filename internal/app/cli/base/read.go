@@ -2,10 +2,12 @@ package base
 
 import (
 	"bufio"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -15,7 +17,7 @@ import (
 func ParseRead(text string, table *schema.Table, env predicate.Env) (*Condition, error) {
 	c, err := parseLogged(text, table, env)
 	if c == nil && err == nil {
-		c, err = ParseCondition(text, table, env)
+		c, err = conditionParser{table: table, env: env, printed: coverPrinted}.parse(text)
 	}
 	if err != nil {
 		return nil, err
@@ -49,16 +51,43 @@ func parseLogged(text string, table *schema.Table, env predicate.Env) (*Conditio
 	if logged == nil {
 		return nil, err
 	}
+	return &Condition{Text: logged.Expr.String(), Expr: logged.Expr, Widened: true, Assumption: assumption(logged)}, nil
+}
+
+// coverPrinted reads the conjuncts that Spark has printed, with all their meanings.
+func coverPrinted(printed []string, table *schema.Table, env predicate.Env) (*Condition, error) {
+	r, err := catalyst.Cover(printed, table, env)
+	if err != nil {
+		return nil, err
+	}
 	var conjuncts []predicate.Expr
-	for _, key := range logged.Keys { // they exclude nothing, but remedies name them
+	for _, key := range r.Keys { // they exclude nothing, but remedies name them
 		conjuncts = append(conjuncts, predicate.Eq(predicate.Col(key), ofSource(key, table, env)))
 	}
-	e := predicate.AllOf(append(conjuncts, logged.Expr)...)
-	c := &Condition{Text: e.String(), Expr: e, Widened: true, Assumption: assumption(logged)}
-	if logged.Merge {
+	e := predicate.AllOf(append(conjuncts, r.Conjuncts...)...)
+	c := &Condition{Text: e.String(), Expr: e, Assumption: printedAssumption(r)}
+	c.Widened = r.Merge || c.Assumption != ""
+	if r.Merge {
 		c.Operation = "MERGE"
 	}
 	return c, nil
+}
+
+// printedAssumption returns the sentences that say how a printed predicate was read, or "".
+func printedAssumption(r *catalyst.Reading) string {
+	var sentences []string
+	if len(r.Doubts) > 0 {
+		sentences = append(sentences, fmt.Sprintf("The printed text %.200s may have several meanings, and all of them "+
+			"count. For a narrower read, give the predicate as the job wrote it.", OnOneLine(r.Doubts[0])))
+	}
+	if r.NeedsZone {
+		sentences = append(sentences, "Spark prints times in the zone of its session. To name it, add --zone NAME.")
+	}
+	if len(r.Assumed) > 0 {
+		sentences = append(sentences, "These names were taken for columns of the table: "+strings.Join(r.Assumed, ", ")+
+			". If one is a column of a MERGE's source, the answer may be wrong: give the statement instead.")
+	}
+	return strings.Join(sentences, " ")
 }
 
 // assumption returns the sentences that say how a logged predicate was read, or "".
@@ -70,9 +99,6 @@ func assumption(logged *history.Logged) string {
 	case logged.Unreadable:
 		return "The predicate counts as a read of the whole table, because its text from delta-rs may have several " +
 			"meanings. Give it as the job wrote it."
-	case len(logged.Assumed) > 0:
-		return "These names were taken for columns of the table: " + strings.Join(logged.Assumed, ", ") +
-			". If one is a column of a MERGE's source, the answer may be wrong: give the statement instead."
 	}
 	return ""
 }

@@ -128,7 +128,9 @@ func (t *table) bind(sql string) (*predicate.Predicate, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := base.ParseRead(sql, table, t.env())
+	given := t.env()
+	given.Zone = t.writers
+	c, err := base.ParseRead(sql, table, given)
 	if err != nil {
 		return nil, err
 	}

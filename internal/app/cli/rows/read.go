@@ -151,7 +151,7 @@ func (a *app) parseWhere(where string, table *schema.Table) (*condition, error) 
 	if err != nil {
 		return nil, err
 	}
-	c, err := base.ParseCondition(where, table, predicate.Env{Zone: zone})
+	c, err := base.ParseCondition(where, table, predicate.Env{Zone: a.Writers(zone)})
 	if err != nil {
 		return nil, base.InputError{Err: fmt.Errorf("--where: %w", err)}
 	}
