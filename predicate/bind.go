@@ -11,7 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// Bind resolves the names and types of an expression against a table, like Spark 4.1 in ANSI mode. It inserts Spark's
+// Bind resolves the names and types of an expression against a table, like Spark 4.3 in ANSI mode. It inserts Spark's
 // implicit casts, folds constants and simplifies comparisons. Like Spark's optimizer, it fails if folding a constant
 // raises an error, unless a CASE guards the constant. An error is a [*BindError].
 func Bind(e Expr, t *schema.Table, env Env) (*Predicate, error) {
@@ -82,6 +82,7 @@ func (b *binder) bind(e Expr) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	out = b.inRelease(out) // before folding, because constants differ, too
 	folded := b.fold(out)
 	if _, isCall := out.(*Call); isCall && isLiteral(folded) {
 		return folded, b.repeat(folded) // a short call can make a long text, as repeat does

@@ -107,7 +107,7 @@ func (b *binder) callBound(name string, args ...Expr) (_ Expr, err error) {
 	for i, t := range params {
 		args[i] = b.cast(args[i], t)
 	}
-	return &Call{Name: name, Args: args, Fn: fn, Typ: result}, nil
+	return b.lazy(&Call{Name: name, Args: args, Fn: fn, Typ: result})
 }
 
 // between binds BETWEEN as two comparisons. Unlike separate comparisons, it rejects a constant together with a column
@@ -160,6 +160,8 @@ func (b *binder) index(e *Call) (Expr, error) {
 		t = t.Nested.Elem
 	case schema.Map:
 		t = t.Nested.Elem
+	case schema.Void:
+		return &Literal{Value: NullOf(t)}, nil
 	case schema.Invalid, schema.Unknown:
 		t = schema.Type{}
 	default:

@@ -113,6 +113,8 @@ func (b *binder) field(x Expr, path []string) (Expr, error) {
 		case t.Kind == schema.Array:
 			return nil, bindError("DATATYPE_MISMATCH.UNEXPECTED_INPUT_TYPE",
 				"an element of %s is taken by number, not by %s", x, quoteName(name))
+		case t.Kind == schema.Void:
+			return &Literal{Value: NullOf(t)}, nil
 		case t.Kind == schema.Invalid || t.Kind == schema.Unknown || t.Kind == schema.Variant:
 			t, evaluated = schema.Type{}, false
 		default:

@@ -108,7 +108,7 @@ func TestMayRaise(t *testing.T) {
 }
 
 // TestBindingAgainstSpark binds the expressions of testdata/binding.tsv over the columns of testTable. A line has an
-// expression, or a filter after WHERE, followed by its type in Spark 4.1, or by ! and its error class. If our result
+// expression, or a filter after WHERE, followed by its type in Spark 4.3, or by ! and its error class. If our result
 // differs on purpose, a third column has it. It is "opaque" if we don't know the type of the expression.
 // Invariants 2 and 4.
 func TestBindingAgainstSpark(t *testing.T) {

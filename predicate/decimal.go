@@ -12,6 +12,9 @@ import (
 // maxPrecision is the maximum number of digits of a decimal.
 const maxPrecision = 38
 
+// workingDigits is the number of digits of Spark's intermediate results.
+const workingDigits = maxPrecision + 1
+
 // maxLongDigits is the largest precision at which every decimal fits a long.
 const maxLongDigits = 18
 
@@ -134,6 +137,16 @@ func divideHalfUp(n, d *big.Int) *big.Int {
 		return quotient.Add(quotient, big.NewInt(1))
 	}
 	return quotient
+}
+
+// exceedsWorkingDigits reports whether n has more than workingDigits digits, apart from zeros at its end. Spark fails
+// to compute a remainder that has such a quotient, even in try_mod.
+func exceedsWorkingDigits(n *big.Int) bool {
+	if n.CmpAbs(pow10(workingDigits)) < 0 {
+		return false
+	}
+	cut := new(big.Int).Rem(n, pow10(decimalDigits(n)-workingDigits))
+	return cut.Sign() != 0
 }
 
 // fitDecimal converts an unscaled number at the given scale to a value of type t. It returns false if t has too few

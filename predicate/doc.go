@@ -2,7 +2,7 @@
 // are SQL, pass the text to package deltaskip, conflict or vectorized instead.
 //
 // Call [Parse] for SQL, or build an [Expr] with [Col], [Lit], [Eq], [AllOf] and their neighbors. [Bind] resolves its
-// names and types against a table, like Spark 4.1 in ANSI mode, and [Predicate.Eval] evaluates it on a row. An [Env]
+// names and types against a table, like Spark 4.3 in ANSI mode, and [Predicate.Eval] evaluates it on a row. An [Env]
 // has the time zone, the clock and the table's alias. [ParseAssignments] parses the SET clause of an UPDATE.
 //
 // Valid SQL that can't be evaluated becomes [Opaque], and may match any row. SQL that Spark rejects is a [SyntaxError]
@@ -22,8 +22,8 @@ package predicate
 // Many alternatives of one shape become a [Batch], whose constants are columns. [Statement.WithBatch] makes one from
 // Arrow arrays. [BindAll] and [Gather] find them among reads that are given one by one.
 //
-// Spark's optimizer changes the meaning of a few forms. Binding keeps the plain meaning, unless [BothOptimizations] has
-// marked a condition for a conflict check (optimizer*.go).
+// Spark's optimizer changes the meaning of a few forms, and Spark 4.1 computes a few differently. Binding keeps the
+// plain meaning, unless [BothOptimizations] has marked a condition for a conflict check (optimizer*.go).
 //
 // Invariants:
 //  1. Trees are immutable; binding creates a new tree. Bound trees can be shared without locks.

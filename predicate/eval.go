@@ -264,8 +264,11 @@ func evalArgs(e *Call, env *Env, row Row) (args []Value, null bool, err error) {
 	}
 	args = make([]Value, len(e.Args))
 	var doubt error
-	for i, a := range e.Args {
-		v, err := Eval(a, env, row)
+	for i := range e.Args {
+		if e.Fn.lastFirst {
+			i = len(e.Args) - 1 - i
+		}
+		v, err := Eval(e.Args[i], env, row)
 		switch {
 		case isUnsupported(err):
 			doubt = err
@@ -448,8 +451,7 @@ func arithDecimal(op ArithOp, a, b Value, result schema.Type) (Value, error) {
 		if y.Sign() == 0 {
 			return Value{}, divideByZero()
 		}
-		// Spark rounds twice: to this scale in the division, then to the scale of the result.
-		scale = maxPrecision + 1
+		scale = int(result.Scale)
 		x.Mul(x, pow10(scale+int(b.Type.Scale)))
 		x = divideHalfUp(x, y.Mul(y, pow10(int(a.Type.Scale))))
 	case Mod, IntDiv:
@@ -460,15 +462,16 @@ func arithDecimal(op ArithOp, a, b Value, result schema.Type) (Value, error) {
 			return Value{}, divideByZero()
 		}
 		x, y = rescale(x, int(a.Type.Scale), scale), rescale(y, int(b.Type.Scale), scale)
-		if op == Mod {
-			x = new(big.Int).Rem(x, y)
-			break
-		}
-		x = new(big.Int).Quo(x, y)
-		if !x.IsInt64() {
+		quotient, rest := new(big.Int).QuoRem(x, y, new(big.Int))
+		switch {
+		case op == IntDiv && !quotient.IsInt64():
 			return Value{}, &UnsupportedError{Reason: "a quotient beyond longs, which wraps around"}
+		case op == IntDiv:
+			return Value{Type: result, I: quotient.Int64()}, nil
+		case exceedsWorkingDigits(quotient):
+			return Value{}, &UnsupportedError{Reason: "a remainder whose quotient has too many digits for Spark"}
 		}
-		return Value{Type: result, I: x.Int64()}, nil
+		x = rest
 	}
 	v, ok := fitDecimal(x, scale, result)
 	if !ok {

@@ -11,9 +11,10 @@ import (
 )
 
 // Spark converts the letter case of whole strings by the rules of ICU: ß becomes SS, and a final Σ becomes ς. Spark 4.1
-// has Unicode 16. The library used here has Unicode 15 or later, depending on the release of Go, so only its rules for
-// the characters of Unicode 15 count. Nearly all newer characters, such as emoji, have no case and stay as they are. A
-// newer character matters in two ways only: it has another case, or it decides whether a Σ is final.
+// has Unicode 16, and 4.3 has Unicode 17. The library used here has Unicode 15 or later, depending on the release of
+// Go, so only its rules for the characters of Unicode 15 count. Nearly all newer characters, such as emoji, have no
+// case and stay as they are. A newer character matters in two ways only: it has another case, or it decides whether a
+// Σ is final.
 
 // casePairs are consecutive capital letters and their small letters.
 type casePairs struct{ capital, small, n rune }

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -100,7 +101,7 @@ var datetimeFunctions = []Function{
 			if !ok {
 				return Value{}, errTimeRange
 			}
-			return Value{Type: t, I: micros}, nil
+			return Value{Type: t, I: micros}, saturated(micros)
 		}},
 	{Name: "timestampadd", offset: offsetCancels, NullIn: true, Zoned: true, resolve: resolveTimestampAdd,
 		Eval:      timestampAdd,
@@ -136,11 +137,11 @@ var datetimeFunctions = []Function{
 		Monotonic: moves(monotone.NonDecreasing), Eval: pure(func(a []Value) Value {
 			return IntOf(schema.Integer, a[0].I)
 		})},
-	{Name: "unix_seconds", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_seconds", NullIn: true, resolve: signature(toLong, 0, aStrictTimestamp),
 		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(microsPerSecond)},
-	{Name: "unix_millis", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_millis", NullIn: true, resolve: signature(toLong, 0, aStrictTimestamp),
 		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(1000)},
-	{Name: "unix_micros", NullIn: true, resolve: signature(toLong, 0, only(schema.Timestamp)),
+	{Name: "unix_micros", NullIn: true, resolve: signature(toLong, 0, aStrictTimestamp),
 		Monotonic: moves(monotone.NonDecreasing), Eval: epoch(1)},
 	{Name: "timestamp_seconds", NullIn: true, resolve: signature(toTimestamp, 0, aStrictNumber), Eval: timestampSeconds,
 		Monotonic: func(args []Expr) monotone.Direction {
@@ -155,7 +156,7 @@ var datetimeFunctions = []Function{
 		Monotonic: moves(monotone.NonDecreasing)},
 	{Name: "timestamp_micros", NullIn: true, resolve: signature(toTimestamp, 0, anIntegral), Eval: fromEpoch(1),
 		Monotonic: moves(monotone.NonDecreasing)},
-	{Name: "unix_timestamp", offset: offsetShifts, clock: true, NullIn: true, Zoned: true,
+	{Name: "unix_timestamp", offset: offsetShifts, clock: true, NullIn: true, Zoned: true, lazy: lazyFormat,
 		resolve: resolveUnixTimestamp, Eval: unixTimestamp, Monotonic: func(args []Expr) monotone.Direction {
 			if len(args) == 0 || args[0].Type().Kind == schema.String {
 				return monotone.Unordered
@@ -167,12 +168,14 @@ var datetimeFunctions = []Function{
 	{Name: "from_utc_timestamp", named: true, NullIn: true, resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
-			return Value{Type: t, I: civil.Local(a[0].I, zone)}, err
+			local := civil.Local(a[0].I, zone)
+			return Value{Type: t, I: local}, cmp.Or(err, saturated(local))
 		}},
 	{Name: "to_utc_timestamp", named: true, NullIn: true, resolve: signature(toTimestamp, 0, aTimestamp, aString),
 		Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 			zone, err := zoneArgument(a[1].S)
-			return Value{Type: t, I: civil.Instant(a[0].I, zone)}, err
+			instant := civil.Instant(a[0].I, zone)
+			return Value{Type: t, I: instant}, cmp.Or(err, saturated(instant))
 		}},
 	{Name: "convert_timezone", named: true, NullIn: true, Zoned: true, resolve: resolveConvertTimezone,
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
@@ -182,7 +185,9 @@ var datetimeFunctions = []Function{
 				a = a[1:]
 			}
 			to, err2 := zoneArgument(a[0].S)
-			return Value{Type: t, I: civil.Local(civil.Instant(a[1].I, from), to)}, errors.Join(err, err2)
+			instant := civil.Instant(a[1].I, from)
+			local := civil.Local(instant, to)
+			return Value{Type: t, I: local}, cmp.Or(errors.Join(err, err2), saturated(instant), saturated(local))
 		}},
 
 	// Formatting and parsing.
@@ -214,15 +219,15 @@ var datetimeFunctions = []Function{
 		return &Cast{X: a[0], To: schema.Type{Kind: schema.Date}, Try: true}, nil
 	})},
 	{Name: "to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, failIfInvalid),
-		NullIn: true, Zoned: true,
+		NullIn: true, Zoned: true, lazy: lazyFormat,
 		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)), Eval: parseDatetime},
 	{Name: "try_to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, nullIfInvalid),
-		NullIn: true, Zoned: true,
+		NullIn: true, Zoned: true, lazy: lazyFormat,
 		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)),
 		Eval:    nullOnError(parseDatetime)},
 	{Name: "to_timestamp_ntz", Rewrite: castUnlessFormat(schema.TimestampNTZ, failIfInvalid), NullIn: true, Zoned: true,
 		resolve: withFormat(forParsing, signature(always(schema.TimestampNTZ), 0, aDatetimeText, aString)),
-		Eval:    parseDatetime},
+		Eval:    parseDatetime, lazy: lazyFormat},
 
 	// Current time.
 	{Name: "current_date", offset: offsetShifts, clock: true, Zoned: true, resolve: signature(toDate, 0),
@@ -252,13 +257,22 @@ var (
 	anyTimestamp  = oneOf(schema.Timestamp, schema.TimestampNTZ)
 	aStrictNumber = only(schema.Double, schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Float,
 		schema.Decimal)
-	aDatetimeText = oneOf(schema.String, schema.Date, schema.Timestamp, schema.TimestampNTZ)
+	aStrictTimestamp = only(schema.Timestamp, schema.TimestampNTZ)
+	aDatetimeText    = oneOf(schema.String, schema.Date, schema.Timestamp, schema.TimestampNTZ)
 
 	toDate      = always(schema.Date)
 	toTimestamp = always(schema.Timestamp)
 )
 
 var errTimeRange = &UnsupportedError{Reason: "dates beyond the range of their type"}
+
+// saturated returns an error for a time at a limit of its type. Conversions between zones stop there, but Spark fails.
+func saturated(micros int64) error {
+	if micros == math.MinInt64 || micros == math.MaxInt64 {
+		return errTimeRange
+	}
+	return nil
+}
 
 // aDayCount accepts integers other than long, and strings.
 func aDayCount(t schema.Type) (schema.Type, bool) {
@@ -368,6 +382,9 @@ func monthsBetween(env *Env, a []Value, _ schema.Type) (Value, error) {
 }
 
 func nextDay(_ *Env, a []Value, t schema.Type) (Value, error) {
+	if a[0].I < civil.FirstForNextDay {
+		return Value{}, errTimeRange
+	}
 	if day, ok := civil.WeekdayNamed(a[1].S); ok {
 		return int32OrDoubt(t, civil.NextDay(a[0].I, day))
 	}
@@ -440,7 +457,7 @@ func timestampDiff(env *Env, a []Value, t schema.Type) (Value, error) {
 }
 
 func outOfBounds(what string) error {
-	return &EvalError{Class: "DATETIME_FIELD_OUT_OF_BOUNDS.WITH_SUGGESTION", Message: what + " does not exist"}
+	return &EvalError{Class: "DATETIME_FIELD_OUT_OF_BOUNDS.WITHOUT_SUGGESTION", Message: what + " does not exist"}
 }
 
 func dateOf(year, month, day int64) (int64, error) {
@@ -461,7 +478,7 @@ func timestampParts(result schema.Kind, optional int) resolveFunc {
 		six = signature(always(result), 0, anInteger, anInteger, anInteger, anInteger, anInteger, seconds)
 	}
 	return func(args []Expr) ([]schema.Type, schema.Type, error) {
-		if len(args) == 2 || len(args) == 3 {
+		if len(args) == 2 || len(args) == 3 || len(args) == 1 && result == schema.Timestamp {
 			return nil, schema.Type{Kind: result}, &UnsupportedError{Reason: "values of the type time"}
 		}
 		return six(args)
@@ -479,6 +496,9 @@ func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 	hour := a[3].I
 	minute := a[4].I
 	second := int64(a[5].D.LowBits())
+	if !fitsBits(second, 32) {
+		return Value{}, &UnsupportedError{Reason: "seconds beyond 32 bits of microseconds, which wrap around"}
+	}
 	if second > 60*microsPerSecond && second < 61*microsPerSecond {
 		return Value{}, &EvalError{Class: "INVALID_FRACTION_OF_SECOND", Message: "a second of 60 has no fraction"}
 	}
@@ -491,7 +511,7 @@ func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 	}
 	local, ok := civil.MulAdd(days, microsPerDay, hour*microsPerHour+minute*microsPerMinute+second)
 	if !ok {
-		return Value{}, overflow("the timestamp")
+		return Value{}, &EvalError{Class: javaArithmetic, Message: "the timestamp is out of range"}
 	}
 	if t.Kind == schema.TimestampNTZ {
 		return Value{Type: t, I: local}, nil
@@ -499,11 +519,14 @@ func makeTimestamp(env *Env, a []Value, t schema.Type) (Value, error) {
 	return Value{Type: t, I: civil.Instant(local, zone)}, nil
 }
 
-// nullOnError returns NULL if eval fails with an error that Spark would raise.
+// javaArithmetic is the class of the errors that Spark passes on from Java's arithmetic.
+const javaArithmetic = "ArithmeticException"
+
+// nullOnError returns NULL if eval fails with an error that Spark would raise and catch.
 func nullOnError(eval evalFunc) evalFunc {
 	return func(env *Env, a []Value, t schema.Type) (Value, error) {
 		v, err := eval(env, a, t)
-		if _, ok := errors.AsType[*EvalError](err); ok {
+		if failed, ok := errors.AsType[*EvalError](err); ok && failed.Class != javaArithmetic {
 			return NullOf(t), nil
 		}
 		return v, err
@@ -514,6 +537,8 @@ func epoch(unit int64) evalFunc {
 	return pure(func(a []Value) Value { return IntOf(schema.Long, civil.FloorDiv(a[0].I, unit)) })
 }
 
+var errTimestampOverflow = &EvalError{Class: "DATETIME_OVERFLOW", Message: "the timestamp is out of range"}
+
 func fromEpoch(unit int64) evalFunc {
 	return func(_ *Env, a []Value, t schema.Type) (Value, error) {
 		micros, ok := civil.MulAdd(a[0].I, unit, 0)
@@ -521,7 +546,7 @@ func fromEpoch(unit int64) evalFunc {
 			micros, ok = a[0].I, true
 		}
 		if !ok {
-			return Value{}, &EvalError{Class: "ArithmeticException", Message: "the timestamp is out of range"}
+			return Value{}, errTimestampOverflow
 		}
 		return Value{Type: t, I: micros}, nil
 	}
@@ -538,8 +563,11 @@ func timestampSeconds(env *Env, a []Value, t schema.Type) (Value, error) {
 		micros, rest := v.D.BigInt(), new(big.Int)
 		micros.Mul(micros, big.NewInt(microsPerSecond))
 		micros.QuoRem(micros, pow10(int(v.Type.Scale)), rest)
-		if rest.Sign() != 0 || !micros.IsInt64() {
-			return Value{}, &EvalError{Class: "ArithmeticException", Message: "the timestamp has no exact value"}
+		if !micros.IsInt64() {
+			return Value{}, errTimestampOverflow
+		}
+		if rest.Sign() != 0 {
+			return Value{}, &EvalError{Class: javaArithmetic, Message: "the timestamp has no exact value"}
 		}
 		return Value{Type: t, I: micros.Int64()}, nil
 	}

@@ -103,7 +103,7 @@ var mathFunctions = []Function{
 			return monotone.Unordered
 		}},
 
-	{Name: "pmod", NullIn: true, resolve: resolvePmod, Eval: pmod},
+	{Name: "pmod", NullIn: true, lastFirst: true, resolve: resolvePmod, Eval: pmod},
 	{Name: "greatest", resolve: resolveExtreme, Eval: extreme(1), Monotonic: rising},
 	{Name: "least", resolve: resolveExtreme, Eval: extreme(-1), Monotonic: rising},
 
@@ -111,7 +111,7 @@ var mathFunctions = []Function{
 		Eval: pure(func(a []Value) Value {
 			return BoolOf(!a[0].Null && math.IsNaN(a[0].F))
 		})},
-	{Name: "nanvl", resolve: resolveNanvl, Eval: pure(func(a []Value) Value {
+	{Name: "nanvl", resolve: resolveNanvl, lazy: lazyNanvl, Eval: pure(func(a []Value) Value {
 		if !a[0].Null && math.IsNaN(a[0].F) {
 			return a[1]
 		}
@@ -300,7 +300,7 @@ func resolveScale(number param, args []Expr) ([]schema.Type, schema.Type, error)
 	return types, decimalType(min(fraction+whole+1, maxPrecision), fraction), nil
 }
 
-// toWhole is the Eval of ceil and floor. Like casts in Java, it converts NaN to 0 and saturates on overflow.
+// toWhole is the Eval of ceil and floor. Like Java, it converts NaN to 0.
 func toWhole(f func(float64) float64, mode rounding) evalFunc {
 	rounded := round(mode)
 	return func(env *Env, a []Value, t schema.Type) (Value, error) {
@@ -309,9 +309,12 @@ func toWhole(f func(float64) float64, mode rounding) evalFunc {
 			return rounded(env, a, t)
 		case schema.Long:
 			return v, nil
-		default:
-			return IntOf(schema.Long, saturate(f(v.F))), nil
 		}
+		whole := f(a[0].F)
+		if whole < math.MinInt64 || whole >= 1<<63 {
+			return Value{}, overflow("a rounded double")
+		}
+		return IntOf(schema.Long, saturate(whole)), nil
 	}
 }
 
@@ -480,9 +483,10 @@ func pmod(_ *Env, a []Value, t schema.Type) (Value, error) {
 	case schema.Integer:
 		r.I = int64(int32(r.I + a[1].I)) // the sum of two Java ints wraps around
 	case schema.Decimal:
-		if r, err = ArithValue(Add, r, a[1], decimalResult(Add, t, a[1].Type)); err != nil {
-			return r, err
+		if a[1].D.Sign() < 0 {
+			return r, nil
 		}
+		return ArithValue(Add, r, a[1], t) // t has the scale of both, so this rounds nothing
 	default:
 		r.I, r.F = r.I+a[1].I, r.F+a[1].F
 		if t.Kind == schema.Float {

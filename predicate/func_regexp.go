@@ -6,7 +6,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/internal/value/sqltext"
@@ -28,21 +27,7 @@ var regexpFunctions = []Function{
 				return integer(len(p.re.FindAllStringIndex(a[0].S, -1))), nil
 			})},
 	{Name: "regexp_instr", NullIn: true, resolve: signature(toInteger, 1, aString, aString, anInteger),
-		Eval: withPattern(usesMatchedText,
-			func(p *pattern, a []Value) (Value, error) {
-				if len(a) > 2 {
-					return Value{}, &UnsupportedError{Reason: "regexp_instr with a group"}
-				}
-				at := p.re.FindStringIndex(a[0].S)
-				if at == nil {
-					return integer(0), nil
-				}
-				units := 0 // counts UTF-16 code units
-				for _, r := range a[0].S[:at[0]] {
-					units += utf16.RuneLen(r)
-				}
-				return integer(units + 1), nil
-			})},
+		Eval: matchPosition(utf8.RuneCountInString)},
 	{Name: "regexp_substr", NullIn: true, resolve: signature(toString, 0, aString, aString),
 		Eval: withPattern(usesMatchedText,
 			func(p *pattern, a []Value) (Value, error) {
@@ -56,6 +41,20 @@ var regexpFunctions = []Function{
 		Eval: withPattern(usesMatchedText, extract)},
 	{Name: "regexp_replace", NullIn: true, resolve: signature(toString, 1, aString, aString, aString, anInteger),
 		Eval: withPattern(usesMatchedText, regexpReplace)},
+}
+
+// matchPosition returns the Eval of regexp_instr. length measures the text before the match.
+func matchPosition(length func(string) int) evalFunc {
+	return withPattern(usesMatchedText, func(p *pattern, a []Value) (Value, error) {
+		if len(a) > 2 {
+			return Value{}, &UnsupportedError{Reason: "regexp_instr with a group"}
+		}
+		at := p.re.FindStringIndex(a[0].S)
+		if at == nil {
+			return integer(0), nil
+		}
+		return integer(length(a[0].S[:at[0]]) + 1), nil
+	})
 }
 
 func extract(p *pattern, a []Value) (Value, error) {

@@ -82,10 +82,11 @@ var stringFunctions = []Function{
 		})},
 	{Name: "overlay", NullIn: true, resolve: resolveOverlay, Eval: pure(overlay)},
 
-	{Name: "trim", NullIn: true, resolve: signature(toString, 1, aString, aString), Eval: trimSetFirst(sqltext.Trim)},
-	{Name: "ltrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
+	{Name: "trim", NullIn: true, lastFirst: true, resolve: signature(toString, 1, aString, aString),
+		Eval: trimSetFirst(sqltext.Trim)},
+	{Name: "ltrim", NullIn: true, lastFirst: true, resolve: signature(toString, 1, aString, aString),
 		Eval: trimSetFirst(sqltext.TrimLeft)},
-	{Name: "rtrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
+	{Name: "rtrim", NullIn: true, lastFirst: true, resolve: signature(toString, 1, aString, aString),
 		Eval: trimSetFirst(sqltext.TrimRight)},
 	{Name: "btrim", NullIn: true, resolve: signature(toString, 1, aString, aString),
 		Eval: func(env *Env, a []Value, t schema.Type) (Value, error) {
@@ -133,18 +134,15 @@ var stringFunctions = []Function{
 	})},
 	{Name: "replace", NullIn: true, resolve: signature(toString, 1, aString, aString, aString), Eval: replace},
 	{Name: "translate", NullIn: true, resolve: signature(toString, 0, aString, aString, aString), Eval: translate},
-	{Name: "reverse", NullIn: true, resolve: signature(toString, 0, aString), Eval: pure(func(a []Value) Value {
-		return StringOf(string(sqltext.AppendReversed(nil, a[0].S)))
-	})},
+	{Name: "reverse", NullIn: true, resolve: signature(asFirst, 0, aStringOrBinary), Eval: pure(reverse)},
 	{Name: "quote", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
 			return "'" + strings.ReplaceAll(s, "'", `\'`) + "'", nil
 		})},
 
-	{Name: "instr", NullIn: true, resolve: signature(toInteger, 0, aString, aString), Eval: pure(func(a []Value) Value {
-		return integer(sqltext.Chars.Position(a[0].S, a[1].S, 0))
-	})},
-	{Name: "locate", resolve: signature(toInteger, 1, aString, aString, anInteger), Eval: pure(locate)},
+	{Name: "instr", NullIn: true, resolve: signature(toInteger, 2, aString, aString, anInteger, anInteger), Eval: instr},
+	{Name: "locate", resolve: signature(toInteger, 1, aString, aString, anInteger), lazy: lazyLocate,
+		Eval: pure(locate)},
 	{Name: "startswith", NullIn: true, resolve: twoTexts, Eval: pure(func(a []Value) Value {
 		return BoolOf(strings.HasPrefix(a[0].S, a[1].S))
 	})},
@@ -161,7 +159,7 @@ var stringFunctions = []Function{
 			}
 			return integer(1 + slices.Index(strings.Split(a[1].S, ","), a[0].S))
 		})},
-	{Name: "elt", resolve: resolveElt, Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
+	{Name: "elt", resolve: resolveElt, lazy: lazyElt, Eval: func(_ *Env, a []Value, t schema.Type) (Value, error) {
 		switch n := a[0].I; {
 		case a[0].Null:
 			return NullOf(t), nil
@@ -376,9 +374,6 @@ func unitOf(v Value) sqltext.Unit {
 func countUnits(v Value) int { return unitOf(v).Count(v.S) }
 
 func substring(v Value, pos, length int64) Value {
-	if pos == math.MinInt32 && v.Type.Kind == schema.Binary {
-		return v // the remaining length overflows in Spark, which then returns the whole value
-	}
 	return Value{Type: v.Type, S: unitOf(v).Substring(v.S, pos, length)}
 }
 
@@ -401,11 +396,11 @@ func overlay(a []Value) Value {
 	if length < 0 {
 		length = int64(countUnits(a[1]))
 	}
-	return Value{
-		Type: a[0].Type,
-		S: substring(a[0], 1, int64(int32(pos-1))).S + a[1].S +
-			substring(a[0], int64(int32(pos+length)), math.MaxInt32).S,
-	}
+	head := substring(a[0], 1, pos-1)
+	// From this start or a later one, the greatest length still reaches the end.
+	start := max(pos+length, -math.MaxInt32)
+	tail := substring(a[0], start, math.MaxInt32)
+	return Value{Type: a[0].Type, S: head.S + a[1].S + tail.S}
 }
 
 // trimSetFirst returns the Eval of the trim functions. The arguments are the string alone, or the characters to trim
@@ -470,19 +465,26 @@ func replace(_ *Env, a []Value, _ schema.Type) (Value, error) {
 }
 
 func translate(_ *Env, a []Value, _ schema.Type) (Value, error) {
+	return translateTo([]rune(a[2].S), a)
+}
+
+// noCharacter makes [strings.Map] drop a character.
+const noCharacter = -1
+
+// translateTo is translate, given the characters of the third argument.
+func translateTo(to []rune, a []Value) (Value, error) {
 	for _, v := range a {
 		if !utf8.ValidString(v.S) {
 			return Value{}, errInvalidUTF8
 		}
 	}
-	to := []rune(a[2].S)
 	dict := map[rune]rune{}
 	for i, r := range []rune(a[1].S) {
 		if _, dup := dict[r]; dup {
 			continue
 		}
-		dict[r] = -1 // -1 makes strings.Map drop the character
-		if i < len(to) && to[i] != 0 {
+		dict[r] = noCharacter
+		if i < len(to) {
 			dict[r] = to[i]
 		}
 	}
@@ -492,6 +494,51 @@ func translate(_ *Env, a []Value, _ schema.Type) (Value, error) {
 		}
 		return r
 	}, a[0].S)), nil
+}
+
+func reverse(a []Value) Value {
+	if a[0].Type.Kind != schema.Binary {
+		return StringOf(string(sqltext.AppendReversed(nil, a[0].S)))
+	}
+	reversed := []byte(a[0].S)
+	slices.Reverse(reversed)
+	return binaryOf(string(reversed))
+}
+
+// instr finds a substring. Its optional arguments are the position at which the search starts, and the number of the
+// occurrence. A negative start counts from the end, and the search then goes backward. Occurrences may overlap.
+func instr(_ *Env, a []Value, _ schema.Type) (Value, error) {
+	s, sub := a[0].S, a[1].S
+	occurrence := int64(1)
+	if len(a) > 3 {
+		occurrence = a[3].I
+	}
+	switch {
+	case occurrence < 1:
+		return Value{}, &EvalError{Class: "INVALID_PARAMETER_VALUE.OCCURRENCE", Message: "occurrences count from 1"}
+	case len(a) == 2 || sub == "":
+		return integer(sqltext.Chars.Position(s, sub, 0)), nil
+	case !utf8.ValidString(s) || !utf8.ValidString(sub):
+		return Value{}, errInvalidUTF8
+	}
+	var offsets []int // of the characters
+	for offset := range s {
+		offsets = append(offsets, offset)
+	}
+	chars := int64(len(offsets))
+	at, step := a[2].I-1, int64(1)
+	if a[2].I < 0 {
+		at, step = chars+a[2].I, -1
+	}
+	for ; 0 <= at && at < chars; at += step {
+		if strings.HasPrefix(s[offsets[at]:], sub) {
+			occurrence--
+		}
+		if occurrence == 0 {
+			return IntOf(schema.Integer, at+1), nil
+		}
+	}
+	return integer(0), nil
 }
 
 // locate finds a substring. If start is NULL, the result is 0, not NULL.

@@ -46,6 +46,12 @@ type Function struct {
 	Eval func(env *Env, args []Value, result schema.Type) (Value, error)
 	// NullIn means that the result is NULL if any argument is NULL. Eval is then never called with a NULL.
 	NullIn bool
+	// lastFirst means that Spark evaluates the arguments from right to left. With NullIn, the order decides whether a
+	// NULL argument prevents the error of another one.
+	lastFirst bool
+	// lazy is set if Spark doesn't always evaluate all arguments. Given a bound call, it returns a node with bound
+	// operands that skips the same arguments. That is the call itself if skipping them changes nothing.
+	lazy func(call *Call) Expr
 	// Monotonic, if set, returns how the result changes when one argument varies and all others are literals. The
 	// direction holds between any two values for which Eval neither fails nor returns NULL. It does not apply to NULL
 	// and NaN, whatever their results.

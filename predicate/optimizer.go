@@ -9,12 +9,13 @@ import (
 
 // Spark's optimizer rewrites some forms to others that have another result for a few values: see optimizer_rules.go.
 // Whether it rewrites a form depends on its release, and on what surrounds the form. So a condition has a meaning for
-// each subset of its forms. A condition is an operand of AND, OR and NOT that is none of these itself.
+// each subset of its forms. A function whose result has changed between releases counts as a form, too: see
+// optimizer_releases.go. A condition is an operand of AND, OR and NOT that is none of these itself.
 
 // BothOptimizations returns a filter that is TRUE wherever e is, and also where Spark's optimizer may make it TRUE. For
-// example, the optimizer turns lower(upper(s)) into lower(s), which differs for ß. Use it for a read that Spark may
-// have evaluated, and never to choose the rows to return or change. If e has only one meaning, the result is e. e must
-// not be bound.
+// example, the optimizer turns lower(upper(s)) into lower(s), which differs for ß. The filter also covers the results
+// of Spark 4.1 where they differ from those of 4.3. Use it for a read that Spark may have evaluated, and never to
+// choose the rows to return or change. If e has only one meaning, the result is e. e must not be bound.
 func BothOptimizations(e Expr, t *schema.Table, env Env) Expr {
 	w := widener{table: t, env: env}
 	if !w.hasShifts() && !anyNode(e, mayMatter) {
@@ -109,7 +110,7 @@ func (w *widener) condition(e Expr, around surroundings) Expr {
 		return e
 	}
 	return &Opaque{
-		SQL: around.join(meanings).String(), Reason: "Spark's optimizer may change its meaning", Typ: booleanType,
+		SQL: around.join(meanings).String(), Reason: severalMeanings, Typ: booleanType,
 		args: []Expr{e}, around: new(around),
 	}
 }
@@ -203,7 +204,9 @@ func (b *binder) meanings(e Expr, around surroundings) (list []Expr, err error) 
 	return list, nil
 }
 
-func unknownMeaning() Expr { return unknownFilter("Spark's optimizer may change its meaning") }
+const severalMeanings = "Spark's optimizer or release may change its meaning"
+
+func unknownMeaning() Expr { return unknownFilter(severalMeanings) }
 
 // An optimizer decides which forms are rewritten in the meaning that is being bound.
 type optimizer struct {

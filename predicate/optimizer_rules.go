@@ -257,13 +257,15 @@ func (b *binder) withConstantsCombined(e *Arith) Expr {
 	return combine(append(others, &Literal{Value: constant}))
 }
 
-func needsSurrogates(r rune) bool { return utf16.RuneLen(r) == 2 }
+func hasSurrogates(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool { return utf16.RuneLen(r) == 2 })
+}
 
-// withLengthInUTF16 adds the least length that Spark demands for LIKE 'a%b' (LikeSimplification). It measures the
+// withLengthInUTF16 adds the least length that Spark 4.1 demands for LIKE 'a%b' (LikeSimplification). It measures the
 // pattern in UTF-16, but the text in characters. So '😀😀' isn't LIKE '😀%😀'.
 func withLengthInUTF16(e *Like) Expr {
 	pattern, ok := literalAt([]Expr{e.Pattern}, 0)
-	if !ok || !strings.ContainsFunc(pattern.S, needsSurrogates) {
+	if !ok || !hasSurrogates(pattern.S) {
 		return nil
 	}
 	if strings.ContainsAny(pattern.S, "_"+string(e.Escape)) {
@@ -279,6 +281,6 @@ func withLengthInUTF16(e *Like) Expr {
 	if prefix == "" || suffix == "" || strings.Contains(suffix, "%") {
 		return nil
 	}
-	least := integer(len(utf16.Encode([]rune(prefix + suffix))))
+	least := integer(lengthInUTF16(prefix + suffix))
 	return AllOf(&Compare{Op: GE, L: boundCall("length", x, least.Type), R: &Literal{Value: least}}, e)
 }

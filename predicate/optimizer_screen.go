@@ -9,7 +9,8 @@ import (
 )
 
 // Most reads are compiled without binding. So this file tells from a parsed condition whether a rule may apply to it.
-// Each rule of optimizer_rules.go needs a test here. A needless "may" only costs one more binding.
+// Each rule of optimizer_rules.go and optimizer_releases.go needs a test here. A needless "may" only costs one more
+// binding.
 
 // mayBeRewritten reports whether a parsed condition may have several meanings.
 func (w *widener) mayBeRewritten(e Expr, around surroundings) bool {
@@ -50,6 +51,7 @@ func beginsForm(e Expr) bool {
 		case slices.Contains(caseConversions, name):
 			return hasCall(e, caseConversions)
 		}
+		return mayHaveChanged(e)
 	}
 	return false
 }
@@ -58,6 +60,17 @@ var (
 	caseConversions  = []string{"lower", "upper", "lcase", "ucase"}
 	timestampParsers = []string{"to_timestamp", "try_to_timestamp", "to_timestamp_ltz"}
 )
+
+// mayHaveChanged reports whether Spark 4.1 may give a parsed call another result in any time zone.
+func mayHaveChanged(e *Call) bool {
+	switch strings.ToLower(e.Name) {
+	case "reverse", "translate", "regexp_instr", "array_join", "overlay":
+		return true
+	case "substring", "substr":
+		return mayOverflow(e.Args[min(1, len(e.Args)):])
+	}
+	return false
+}
 
 // hasCall reports whether one of some functions is called below e.
 func hasCall(e Expr, names []string) bool {
@@ -69,7 +82,7 @@ func hasCall(e Expr, names []string) bool {
 
 func mayHaveSurrogates(pattern Expr) bool {
 	l, ok := pattern.(*Literal)
-	return !ok || strings.ContainsFunc(l.Value.S, needsSurrogates)
+	return !ok || hasSurrogates(l.Value.S)
 }
 
 // computes reports whether a node does more than compare a column with constants.

@@ -152,7 +152,7 @@ func (s zoneShift) touches(v Value) bool {
 }
 
 // shiftsAround returns the shifts of a zone within a few days of a date or a timestamp. The zone may be nil.
-func shiftsAround(v Value, zone *time.Location) (list []zoneShift) {
+func shiftsAround(v Value, zone *time.Location) []zoneShift {
 	const reach = 3 * secondsPerDay // the length of a date, an offset and a shift, of up to a day each
 	if zone == nil || !datetime(v.Type.Kind) {
 		return nil
@@ -161,9 +161,14 @@ func shiftsAround(v Value, zone *time.Location) (list []zoneShift) {
 	if v.Type.Kind == schema.Date {
 		middle = v.I * secondsPerDay
 	}
-	for now := time.Unix(middle-reach, 0).In(zone); ; {
+	return shiftsBetween(middle-reach, middle+reach, zone)
+}
+
+// shiftsBetween returns the shifts of a zone between two times, in seconds.
+func shiftsBetween(first, last int64, zone *time.Location) (list []zoneShift) {
+	for now := time.Unix(first, 0).In(zone); ; {
 		_, end := now.ZoneBounds()
-		if end.IsZero() || end.Unix() > middle+reach {
+		if end.IsZero() || end.Unix() > last {
 			return list
 		}
 		if !end.After(now) { // Go reports such an end on the last day of a leap year

@@ -166,15 +166,11 @@ func wideOperator(op predicate.ArithOp, up [2]int, drop int) wideFunction {
 }
 
 // decimalDivision returns the kernel that multiplies the dividend by 10^up, or nil.
-//
-// Spark rounds twice: to 39 places, and then to those of the result. That differs from rounding once only if the
-// remainder is a little less than a half, by at most the divisor over 10^(39-scale). Such lanes are declined.
 func decimalDivision(up int, result schema.Type) kernel {
 	if up < 0 || up > maxDigits {
 		return nil
 	}
 	factor := powersOf10[up]
-	slack := 3 * (maxDigits + 1 - int(result.Scale)) // a digit has more than 3 bits
 	return decimalKernel(result, nil, func(c *call, i int) (_ uint128, negative, ok bool) {
 		x, xNegative := magnitude(c.args[0].decimal(i))
 		y, yNegative := magnitude(c.args[1].decimal(i))
@@ -182,9 +178,6 @@ func decimalDivision(up int, result schema.Type) kernel {
 		other, _ := y.sub(rest, 0)
 		short, beyond := other.sub(rest, 0) // twice of what the remainder lacks to a half
 		up := beyond | b2u(short.isZero())
-		if y.bitLen() > slack && up == 0 && short.bitLen()+slack <= y.bitLen() {
-			return q, false, false
-		}
 		q, carry := q.add(uint128{}, up)
 		return q, xNegative != yNegative, ok && carry == 0
 	})

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"hash/crc32"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -51,6 +52,9 @@ func textKernel(f *function, name string) kernel {
 			return sqltext.SubstringIndex(c.args[0].texts[i], c.args[1].texts[i], c.args[2].ints[i]), true
 		})
 	case "instr":
+		if len(f.args) > 2 {
+			return nil
+		}
 		return byLane(func(c *call, i int) (int64, bool) {
 			return int64(c.args[0].unit().Position(c.args[0].texts[i], c.args[1].texts[i], 0)), true
 		})
@@ -90,6 +94,8 @@ func binaryKernel(f *function, name string) kernel {
 		return byteKernels["octet_length"]
 	case "hex":
 		return hexadecimal(f.args[0].typ)
+	case "reverse":
+		return build(reverseBytes)
 	case "crc32":
 		return total(func(s string) int64 { return int64(crc32.ChecksumIEEE(asBytes(s))) })
 	case "md5":
@@ -155,6 +161,13 @@ func hexadecimal(t schema.Type) kernel {
 		upperCase.convertASCII(dst[start:])
 		return dst
 	})
+}
+
+func reverseBytes(dst []byte, c *call, i int) []byte {
+	start := len(dst)
+	dst = append(dst, c.args[0].texts[i]...)
+	slices.Reverse(dst[start:])
+	return dst
 }
 
 // chr declines all but ASCII.
@@ -369,7 +382,7 @@ func (f *function) translate() kernel {
 		switch at := strings.IndexByte(from.S, byte(b)); {
 		case at < 0:
 			table[b] = int16(b)
-		case at < len(to.S) && to.S[at] != 0:
+		case at < len(to.S):
 			table[b] = int16(to.S[at])
 		default:
 			table[b] = dropped

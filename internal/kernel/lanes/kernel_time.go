@@ -123,7 +123,9 @@ func timeKernel(f *function, name string) kernel {
 		}
 	case "next_day":
 		if weekday, ok := civil.WeekdayNamed(last.S); ok {
-			return total(func(days int64) int64 { return civil.NextDay(days, weekday) })
+			return onValues(func(days int64) (int64, bool) {
+				return civil.NextDay(days, weekday), days >= civil.FirstForNextDay
+			})
 		}
 	case "date_format":
 		return f.format(last.S, isConstant, 1)

@@ -52,7 +52,8 @@ var forms = map[byte]string{
 		unix_millis($t); unix_micros($t); timestampdiff(DAY, $t, $t); timestampdiff(MONTH, $t, $t);
 		timestampdiff(MONTH, $t, TIMESTAMP '2020-03-31 12:00:00'); year($d); year($t); date_part('yearofweek', $d);
 		dayofyear($d); weekofyear($d); minute($t); second($t); date_part('minute', $t)`,
-	'k': `length($s); length($y); instr($s, 'e'); instr($s, $s); locate('e', $s); locate('e', $s, $k);
+	'k': `length($s); length($y); instr($s, 'e'); instr($s, $s); instr($s, 'e', $k);
+		locate('e', $s); locate('e', $s, $k);
 		find_in_set($s, 'a,the'); levenshtein($s, $s); regexp_count($s, 'e+'); regexp_instr($s, 'e+');
 		month($d); quarter($d); dayofmonth($d); dayofweek($d); weekday($d); date_part('dow_iso', $d); hour($t)`,
 	'r': `sign($n); rint($r); sqrt(abs($r)); cbrt($r); exp($k); expm1($k); ln($r); log($r); log(2, $r); log2($r);
@@ -65,6 +66,7 @@ var forms = map[byte]string{
 		rpad($s, 30, $s); repeat($s, $k); space($k); reverse($s); concat($s, $s); concat('p', $s);
 		$s || '-' || $s || $s || $s || $s || $s || $s; concat($s, $s, $s, $s, $s, $s, $s); concat_ws('-', $s, $s);
 		concat_ws($s, $s, 'x'); replace($s, 'e', 'EE'); replace($s, $s); translate($s, 'aeaz', 'AE');
+		translate($s, 'ae', chr(0));
 		translate($s, 'é', 'e'); split_part($s, ' ', 2); split_part($s, 'e', -1); split_part($s, $s, $k);
 		substring_index($s, ' ', $k); overlay($s, 'x', 2, 1); elt(2, $s, $s); chr($i); hex($i); hex($s); bin($i);
 		conv(cast($i AS string), 10, 16); base64($y); url_encode($s); url_decode($s); soundex($s); quote($s); md5($s);
@@ -74,7 +76,8 @@ var forms = map[byte]string{
 		from_unixtime($i, 'HH:mm')`,
 	'v': `cast($n AS string)`,
 	'w': `cast($d AS string); cast($t AS string)`,
-	'y': `cast($s AS binary); concat($y, $y); substring($y, $k, 2); unhex(hex($s)); unbase64(base64($y))`,
+	'y': `cast($s AS binary); concat($y, $y); substring($y, $k, 2); unhex(hex($s)); unbase64(base64($y));
+		reverse($y)`,
 	'd': `date_add($d, $k); date_sub($d, $k); $d + 30; $d - INTERVAL 1 MONTH; add_months($d, $k); last_day($d);
 		next_day($d, 'Tue'); trunc($d, 'month'); trunc($d, 'week'); trunc($d, 'year'); cast($t AS date);
 		cast($w AS date); to_date(left($w, 10), 'yyyy-MM-dd'); make_date(2020, month($d), 28); make_date($i, $k, $k);

@@ -1,6 +1,9 @@
 package civil
 
-import "strings"
+import (
+	"math"
+	"strings"
+)
 
 // These are the English names of weekdays, from Monday on, and of months.
 var (
@@ -107,6 +110,9 @@ func WeekdayNamed(name string) (weekday int64, ok bool) {
 	}
 	return 0, false
 }
+
+// FirstForNextDay is the first day for which Spark's next_day can't overflow, and so agrees with [NextDay].
+const FirstForNextDay = math.MinInt32 + 7
 
 // NextDay returns the first day after another one that has a [Weekday].
 func NextDay(days, weekday int64) int64 { return days + 7 - Weekday(days-weekday) }

@@ -46,7 +46,8 @@ func TruncateDate(days int64, unit Unit) int64 {
 	return Days(year, 1, 1)
 }
 
-// TruncateTime returns the start of the unit that includes the timestamp, and false if it is out of range.
+// TruncateTime returns the start of the unit that includes the timestamp, and false if it is out of range. If the wall
+// clock shows that start twice, the result has the UTC offset of the timestamp.
 func TruncateTime(micros int64, unit Unit, zone *time.Location) (int64, bool) {
 	local := Local(micros, zone)
 	whole := func(t, size int64) (int64, bool) { return MulAdd(FloorDiv(t, size), size, 0) }
@@ -70,7 +71,7 @@ func TruncateTime(micros int64, unit Unit, zone *time.Location) (int64, bool) {
 		days = TruncateDate(days, unit)
 	}
 	start, ok := MulAdd(days, microsPerDay, 0)
-	return Instant(start, zone), ok
+	return sameOffset(micros, start, zone), ok
 }
 
 // A Span is a unit of timestampadd and timestampdiff. One of its fields is 0.
