@@ -165,6 +165,16 @@ func TestRowsNeedOneMeaning(t *testing.T) {
 	}
 }
 
+func TestPrintedKeyMayBeNull(t *testing.T) {
+	table := filepath.Join(t.TempDir(), "t")
+	deltaskip(t, "append", table, writeFile(t, "a.csv", "id,s\n1,a\n"), "--create")
+	deltaskip(t, "append", table, writeFile(t, "b.csv", "id,s\n,b\n"))
+	out, stderr, code := deltaskip(t, "check", table, "--mode", "stats", "--where", "(id#1L <=> id#7L)")
+	if code != exitConflict {
+		t.Errorf("exit %d: %s%s", code, out, stderr)
+	}
+}
+
 // FuzzParseCondition: the text of a condition is SQL that parses again, whatever it was made of.
 func FuzzParseCondition(f *testing.F) {
 	table, err := schema.Parse(strings.ReplaceAll(sitesSchema, `\"`, `"`), []string{"site"}, nil)

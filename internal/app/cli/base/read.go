@@ -61,8 +61,8 @@ func coverPrinted(printed []string, table *schema.Table, env predicate.Env) (*Co
 		return nil, err
 	}
 	var conjuncts []predicate.Expr
-	for _, key := range r.Keys { // they exclude nothing, but remedies name them
-		conjuncts = append(conjuncts, predicate.Eq(predicate.Col(key), ofSource(key, table, env)))
+	for _, key := range r.Keys { // remedies name them. With <=> they exclude nothing, not even NULL
+		conjuncts = append(conjuncts, predicate.EqNullSafe(predicate.Col(key), ofSource(key, table, env)))
 	}
 	e := predicate.AllOf(append(conjuncts, r.Conjuncts...)...)
 	c := &Condition{Text: e.String(), Expr: e, Assumption: printedAssumption(r)}
