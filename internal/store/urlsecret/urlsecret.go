@@ -7,6 +7,7 @@ package urlsecret
 import (
 	"errors"
 	"regexp"
+	"slices"
 )
 
 // Err is the error for a URL with a secret. It doesn't repeat the URL.
@@ -35,21 +36,37 @@ var patterns = []*regexp.Regexp{
 // anyPassword also matches a password with spaces or quotes. In a longer text, these would be the end of the URL.
 var anyPassword = regexp.MustCompile(`://[^/:?]*:[^/?]*@`)
 
+// plainAddress matches a parameter that has only a scheme, a host and perhaps a port, if another parameter follows. The
+// groups are the text before and after the scheme's colon.
+var plainAddress = regexp.MustCompile(`([?&][\w.-]+=\w+):(//(?:\[[\w:.%]+\]|[\w.-]+)(?::\d+)?&[\w.-]+=)`)
+
+// withoutAddresses returns a text in which plain addresses no longer look like URLs. An at sign in a later parameter
+// would make their ends look like a user and a password.
+func withoutAddresses(text string) string {
+	for plainAddress.MatchString(text) { // a match takes the name of the next parameter, which may have an address, too
+		text = plainAddress.ReplaceAllString(text, "${1}${2}")
+	}
+	return text
+}
+
+func matchesPattern(text string) bool {
+	return slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(text) })
+}
+
 // Check returns [Err] if a URL has a secret.
 func Check(url string) error {
-	if anyPassword.MatchString(url) {
+	url = withoutAddresses(url)
+	if anyPassword.MatchString(url) || matchesPattern(url) {
 		return Err
-	}
-	for _, p := range patterns {
-		if p.MatchString(url) {
-			return Err
-		}
 	}
 	return nil
 }
 
-// Hide replaces the secrets of the URLs in a text.
+// Hide replaces the secrets of the URLs in a text. If there is one, it may also hide some harmless parameters.
 func Hide(text string) string {
+	if !matchesPattern(withoutAddresses(text)) {
+		return text
+	}
 	for _, p := range patterns {
 		text = p.ReplaceAllString(text, "${1}xxxxx${2}")
 	}

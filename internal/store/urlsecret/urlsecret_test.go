@@ -18,6 +18,9 @@ var withSecrets = []string{
 	"https://lake.s3.amazonaws.com/a?X-Amz-Security-Token=SECRET&X-Amz-Signature=SECRET",
 	"gs://lake/t?X-Goog-Signature=SECRET", "s3://lake/t?region=a&aws_secret_access_key=SECRET",
 	"webhdfs://node/t?delegation=SECRET",
+	"s3://lake/t?endpoint=http://host:9000&lock_endpoint=http://user:SECRET@host&profile=a",
+	"s3://lake/t?endpoint=http://host:9000&token=SECRET", "s3://key:SECRET@lake/t?endpoint=http://host:1&profile=a@b",
+	"s3://lake/t?endpoint=http://user:a&b=SECRET@host", "s3://lake/t?endpoint=https://SECRET@host&profile=a",
 }
 
 func TestSecretsAreRefusedAndHidden(t *testing.T) {
@@ -33,7 +36,10 @@ func TestSecretsAreRefusedAndHidden(t *testing.T) {
 }
 
 func TestPasswordsWithAnyCharacterAreRefused(t *testing.T) {
-	for _, url := range []string{"hdfs://user:two words@node/t", `hdfs://user:"a@node/t`, "hdfs://user:1,a@node/t"} {
+	for _, url := range []string{
+		"hdfs://user:two words@node/t", `hdfs://user:"a@node/t`, "hdfs://user:1,a@node/t", "hdfs://user:1&a=b@node/t",
+		"s3://lake/t?endpoint=http://user:1&a@host",
+	} {
 		if err := Check(url); !errors.Is(err, Err) {
 			t.Errorf("%s passes", url)
 		}
@@ -46,6 +52,9 @@ func TestOtherURLsStay(t *testing.T) {
 		"http://[::1]:9000/a@b", "s3://lake/12:30@x", "s3://lake/key=1/token=2", "s3://lake/a&key=1",
 		"s3://lake/t?endpoint=http://127.0.0.1:9000&kmskeyid=arn:aws:kms:a:1:key/2&profile=a@b",
 		"s3://lake/t?endpoint=http%3A%2F%2Fhost%3A9000&profile=a%40b", "hdfs://s/t?namenodes=a:1,b:2&user=c@D",
+		"s3://lake/t?endpoint=http://host:9000&profile=a@b", "s3://lake/t?endpoint=https://host&profile=a@b",
+		"s3://lake/t?endpoint=http://[::1]:9000&lock_endpoint=http://host:8000&region=a&profile=a@b",
+		"s3://lake/t?endpoint=https://host&kmskeyid=arn:aws:kms:a:1:key/2&profile=a@b",
 		"file:///C:/Users/a@b", "file://C:/Users/a@b", "/data/a:b@c", "uc://main.sales.orders",
 	} {
 		if err := Check(url); err != nil || Hide(url) != url {
