@@ -3,6 +3,7 @@ package checkpoint_test
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/logstore"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 // This file has the faults of checkpoints' writers. In each test, a row of the first add's file matches.
@@ -73,6 +75,32 @@ func TestAGreaterMaximumHidesNoCutCharacter(t *testing.T) {
 	greater := asStruct(statsOf(`"a"`, `"`+prefix+`z"`))
 	store := storeOfKinds(t, addWithBounds(arrow.BinaryTypes.String), []string{cut, greater})
 	checkFirstSurvives(t, store, "string", "id = '"+prefix+"\U0001F600'")
+}
+
+func TestPartitionTimesInMillisecondsAreNotRead(t *testing.T) {
+	const exact = "2024-01-01T00:00:00.123456"
+	text := arrow.BinaryTypes.String
+	for kind, zone := range map[string]string{"timestamp_ntz": "", "timestamp": "Z"} {
+		cut := &arrow.TimestampType{Unit: arrow.Millisecond, TimeZone: strings.Replace(zone, "Z", "UTC", 1)}
+		add := group("path", text, "partitionValues", arrow.MapOf(text, text),
+			"partitionValues_parsed", group("p", cut))
+		value := exact + zone
+		if zone == "" {
+			value = strings.Replace(value, "T", " ", 1)
+		}
+		store := storeOfKinds(t, add, []string{inPartition(value, "2024-01-01 00:00:00.123"+zone)})
+		fields := fmt.Sprintf(`{"type":"struct","fields":[{"name":"id","type":"long"},{"name":"p","type":%q}]}`, kind)
+		table, err := schema.Parse(fields, []string{"p"}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for sql, want := range map[string]int{"p = '" + exact + "'": 1, "p < '2024-01-01 00:00:00.1234'": 0} {
+			p := compile(t, table, sql)
+			if got := survivors(t, opened(t, store), p, checkpoint.Scan{Prune: p.Prune()}); len(got) != want {
+				t.Errorf("%s, as %s: %v survive", sql, kind, got)
+			}
+		}
+	}
 }
 
 var oldDeltaRS = parquet.WithCreatedBy("parquet-rs version 52.0.0")
