@@ -172,7 +172,7 @@ func (l *Local) List(ctx context.Context, dir, startAfter string) iter.Seq2[Entr
 // readDir opens a folder and returns the base names of its entries whose full names are greater than startAfter,
 // unsorted. The caller closes the folder.
 func (l *Local) readDir(dir, startAfter string) (_ *os.Root, names []string, err error) {
-	if err := CheckName(dir); err != nil {
+	if err := CheckName(dir); err != nil && dir != "." {
 		return nil, nil, err
 	}
 	folder, err := within(l, dir, (*os.Root).OpenRoot)
@@ -185,10 +185,11 @@ func (l *Local) readDir(dir, startAfter string) (_ *os.Root, names []string, err
 		}
 	}()
 	names, err = namesIn(folder)
-	after, inside := strings.CutPrefix(startAfter, dir+"/")
+	prefix := strings.TrimPrefix(dir+"/", "./")
+	after, inside := strings.CutPrefix(startAfter, prefix)
 	// Compares base names: building full names is slow for large logs.
 	return folder, slices.DeleteFunc(names, func(base string) bool {
-		return inside && base <= after || !inside && startAfter > dir+"/"
+		return inside && base <= after || !inside && startAfter > prefix
 	}), err
 }
 

@@ -40,6 +40,7 @@ var ErrNotDurable = fmt.Errorf("the file is visible, but may not survive a power
 type Store interface {
 	// List yields the files directly in folder dir whose names are greater than startAfter, in ascending order. It
 	// omits subfolders. A missing folder counts as empty. startAfter is a full name or empty.
+	// The table's own folder is ".". A store may refuse to list it, which only slows down commits of many old files.
 	//
 	// If the service sends the earlier names, too, give the store a method ListsWholeLog() bool. Where it returns true,
 	// a reader that follows the log asks for the next commits by their names.

@@ -33,6 +33,26 @@ func TestLocal(t *testing.T) {
 	storetest.TestStore(t, func(t *testing.T) logstore.Store { return openLocal(t) })
 }
 
+func TestListingTheTablesOwnFolder(t *testing.T) {
+	for _, s := range []logstore.Store{openLocal(t), &storetest.Mem{}} {
+		for _, name := range []string{"a", "b", "c", "p=1/d"} {
+			if err := s.Put(t.Context(), name, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var listed []string
+		for e, err := range s.List(t.Context(), ".", "a") {
+			if err != nil {
+				t.Fatal(err)
+			}
+			listed = append(listed, e.Name)
+		}
+		if !slices.Equal(listed, []string{"b", "c"}) {
+			t.Errorf("%T lists %v", s, listed)
+		}
+	}
+}
+
 func TestLocalOfAMissingFolder(t *testing.T) {
 	if _, err := logstore.OpenLocal(filepath.Join(t.TempDir(), "no")); !errors.Is(err, logstore.ErrNotFound) {
 		t.Errorf("got %v", err)

@@ -53,7 +53,11 @@ func checkPage(page Page, q Query) error {
 // List implements [logstore.Store].
 func (f *Folder) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {
 	return func(yield func(logstore.Entry, error) bool) {
-		if err := ready(ctx, dir); err != nil {
+		err := ready(ctx, dir)
+		if dir == "." {
+			err = ctx.Err()
+		}
+		if err != nil {
 			yield(logstore.Entry{}, err)
 			return
 		}
@@ -64,7 +68,7 @@ func (f *Folder) List(ctx context.Context, dir, startAfter string) iter.Seq2[log
 }
 
 func (f *Folder) list(ctx context.Context, dir, startAfter string, yield func(logstore.Entry, error) bool) error {
-	q := Query{Prefix: f.prefix + dir + "/"}
+	q := Query{Prefix: f.prefix + strings.TrimPrefix(dir+"/", "./")}
 	if startAfter != "" {
 		q.StartAfter = f.prefix + startAfter
 	}

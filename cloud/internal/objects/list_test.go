@@ -53,6 +53,20 @@ func TestFolderNoticesListingsOfTheWholeLog(t *testing.T) {
 	}
 }
 
+func TestListingTheTablesOwnFolder(t *testing.T) {
+	f := &Folder{backend: &lister{names: []string{"a", "b", "c", "p=1/d"}}, prefix: "t/"}
+	var listed []string
+	for e, err := range f.List(t.Context(), ".", "a") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		listed = append(listed, e.Name)
+	}
+	if !slices.Equal(listed, []string{"b", "c"}) {
+		t.Errorf("listed %v", listed)
+	}
+}
+
 // A tree is a backend with real folders, of which it denies the first.
 type tree struct{ lister }
 

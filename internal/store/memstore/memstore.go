@@ -37,7 +37,11 @@ type memFile struct {
 
 // List implements [logstore.Store]. It lists the files that exist when iteration begins.
 func (m *Store) List(ctx context.Context, dir, startAfter string) iter.Seq2[logstore.Entry, error] {
-	if err := check(ctx, dir); err != nil {
+	err := check(ctx, dir)
+	if dir == "." {
+		err = ctx.Err()
+	}
+	if err != nil {
 		return func(yield func(logstore.Entry, error) bool) { yield(logstore.Entry{}, err) }
 	}
 	return m.list(ctx, dir, startAfter)
