@@ -127,6 +127,14 @@ func (t *Table) count(ctx context.Context) error {
 		return err
 	}
 	defer snapshot.Close()
+	// Trino's next checkpoint may drop a file. A checksum file that counts it would then stop all maintenance.
+	kept, err := snapshot.CheckKept(ctx, t.state.Now())
+	if kept != "" {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
 	// A count from a wrong checkpoint would later confirm every copy of that checkpoint.
 	var size deltalog.Size
 	err = snapshot.Verified(ctx, func(s *deltalog.Snapshot, _ *deltalog.Mismatch) (err error) {

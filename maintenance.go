@@ -119,7 +119,7 @@ func (t *Table) checkpoint(ctx context.Context, version int64, last upkeep.Last)
 	}()
 	done, err := maintenance.Checkpoint(writing, u.log, maintenance.CheckpointOptions{
 		Version: &version, Zone: u.zone, Now: t.state.Now(), Workers: u.workers, Progress: &pace.done,
-		NoChecksum: t.o.NoChecksums,
+		NoChecksum: t.o.NoChecksums, Automatic: true,
 	})
 	dropped := err != nil && writing.Err() != nil
 	cancel()

@@ -123,21 +123,23 @@ func (s *Snapshot) LookUpStrays(ctx context.Context, wanted map[uint64]bool) (ma
 	return removers, err
 }
 
-// CheckKept returns an error if a checkpoint of the snapshot would keep a file that Trino is about to drop. Trino
-// writes a checkpoint right after an OPTIMIZE. Readers would prefer a later one, which has the file's rows twice.
+// CheckKept looks for a file that a checkpoint of the snapshot would keep, although Trino has removed it, and would
+// drop it in its own checkpoint. Readers prefer the later checkpoint, so its rows would be back for good, or doubled.
 //
-// It makes no request unless files have deletion vectors, and an unknown writer has just optimized the table.
-func (s *Snapshot) CheckKept(ctx context.Context, now time.Time) error {
-	awaited := map[int64]bool{} // the versions whose checkpoints may still come
+// If there is such a file, kept describes it. Trino writes a checkpoint right after an OPTIMIZE, so while that may
+// still come, CheckKept also fails. It makes no request unless files have deletion vectors, and an unknown writer
+// has removed a file since the last checkpoint.
+func (s *Snapshot) CheckKept(ctx context.Context, now time.Time) (kept string, _ error) {
+	awaited := map[int64]bool{} // by the versions with such removes: whether their checkpoints may still come
 	for i, w := range s.replay.writers {
-		c := s.segment.commits[i]
-		isRecent := now.Sub(c.Entry.ModTime).Abs() <= ledger.WatchedFor // the clocks may differ
-		if w.optimizes && !w.isExact && isRecent && s.replay.removes[i].any() {
-			awaited[c.Version] = true
+		if !w.isExact && s.replay.removes[i].any() {
+			c := s.segment.commits[i]
+			isRecent := now.Sub(c.Entry.ModTime).Abs() <= ledger.WatchedFor // the clocks may differ
+			awaited[c.Version] = w.optimizes && isRecent
 		}
 	}
 	if len(awaited) == 0 || !s.mayHaveVectors() {
-		return nil
+		return "", nil
 	}
 	view := s.StrayView()
 	var refusal error
@@ -148,13 +150,17 @@ func (s *Snapshot) CheckKept(ctx context.Context, now time.Time) error {
 		version, isMissed := s.Remover(path, vector)
 		// Trino's checkpoint keeps a file whose remove has another spelling.
 		_, isRespelled := view.Remover(strays.FileOf(path, nil))
-		if isMissed && !isRespelled && awaited[version] {
-			refusal = fmt.Errorf("version %d removes %s without naming its deletion vector, as Trino's OPTIMIZE does. "+
-				"Its writer has %.0f minutes to drop the file in a checkpoint, because one with the file would "+
-				"double its rows: %w", version, path, ledger.WatchedFor.Minutes(), logstore.ErrNotWritten)
+		if !isMissed || isRespelled {
+			return
+		}
+		kept = fmt.Sprintf("version %d removes %s without naming its deletion vector", version, path)
+		if awaited[version] {
+			refusal = fmt.Errorf("%s, as Trino's OPTIMIZE does. Its writer has %.0f minutes to drop the file in a "+
+				"checkpoint, because one with the file would double its rows: %w",
+				kept, ledger.WatchedFor.Minutes(), logstore.ErrNotWritten)
 		}
 	})
-	return cmp.Or(err, refusal)
+	return kept, cmp.Or(err, refusal)
 }
 
 // mayHaveVectors reports whether a file of the snapshot may have a deletion vector. It makes no request.

@@ -47,6 +47,9 @@ type CheckpointOptions struct {
 	// checkpoint, so that later maintenance can verify the checkpoint with one request. After a mismatch, the file is
 	// written in any case, because it records the decision.
 	NoChecksum bool
+	// Automatic says that no person has asked for this checkpoint. It then fails with [logstore.ErrNotWritten] if it
+	// would undo a remove by Trino. Set it if your program writes checkpoints by a rule of its own.
+	Automatic bool
 }
 
 // A Written describes a checkpoint.
@@ -72,7 +75,8 @@ type Written struct {
 // a checkpoint. That includes a hint without the path of a V2 checkpoint, which Trino needs.
 //
 // Trino's OPTIMIZE can leave a file in the table that only Trino's own checkpoint drops. Until that checkpoint
-// exists, Checkpoint fails with [logstore.ErrNotWritten], for at most five minutes after the commit.
+// exists, Checkpoint fails with [logstore.ErrNotWritten], for at most five minutes after the commit. After that time,
+// and after Trino's DELETE, it keeps the file and warns, unless CheckpointOptions.Automatic is set.
 //
 // In a catalog-managed table, Checkpoint first publishes the commits that the catalog has accepted.
 //
@@ -127,7 +131,7 @@ func attemptCheckpoint(
 	if done.Existed {
 		return done, mendHint(ctx, log, s, &done.Findings)
 	}
-	if err := s.CheckKept(ctx, clock(o.Now)); err != nil {
+	if err := checkKept(ctx, s, o, &done.Findings); err != nil {
 		return nil, fmt.Errorf("no checkpoint: %w", err)
 	}
 	damaged := log.SharedState().Damaged.Swap(false)
@@ -184,6 +188,23 @@ func attemptCheckpoint(
 			s.Version, err)
 	}
 	return done, nil
+}
+
+// checkKept refuses or reports a checkpoint that keeps a file which Trino takes for removed. Without the checkpoint,
+// no clean-up can delete that remove, so Trino's next checkpoint still drops the file.
+func checkKept(ctx context.Context, s *deltalog.Snapshot, o CheckpointOptions, found *Findings) error {
+	kept, err := s.CheckKept(ctx, clock(o.Now))
+	if err != nil || kept == "" {
+		return err
+	}
+	const remedy = "repeat Trino's delete with deltaskip or Spark. After an OPTIMIZE, look for doubled rows instead"
+	if o.Automatic {
+		return fmt.Errorf("%s, as Trino before 484 does, and a checkpoint would bring its rows back for good: %w. "+
+			"Let Trino write a checkpoint. Or run `deltaskip checkpoint`, and then %s",
+			kept, logstore.ErrNotWritten, remedy)
+	}
+	found.Warning = fmt.Errorf("%s, so the table keeps that file: %s", kept, remedy)
+	return nil
 }
 
 // tombstonesSince returns the time before which tombstones have expired by the retentions of all given versions.

@@ -27,7 +27,7 @@ import (
 //
 // The zero value works. A Schedule is safe for concurrent use, and writes one checkpoint at a time.
 type Schedule struct {
-	// Options apply to every checkpoint, except for Version. Set them before the first call.
+	// Options apply to every checkpoint, except for Version and Automatic. Set them before the first call.
 	Options CheckpointOptions
 	// Logger gets one warning if checkpoints are large, and one if the table is on its way to a log that other engines
 	// can't use. It also gets one for each checkpoint that slows writers down. nil means [slog.Default].
@@ -44,6 +44,7 @@ func (s *Schedule) After(
 ) (written *Written, err error) {
 	o := s.Options
 	o.Version = &version
+	o.Automatic = true
 	label := &log.SharedState().Label
 	logger := func() *slog.Logger { return labels.Logger(s.Logger, label.Name(), m) } // few calls need it
 	s.outlook.Begin(clock(o.Now))

@@ -4,6 +4,7 @@
 // protocol, the file stays. But the remove's writer has moved or deleted the rows, and may leave the file out of its
 // next checkpoint, as Trino does. A commit that adds the file again, or copies its rows, outlives that checkpoint. The
 // table then has these rows twice, or has deleted rows again. So such a commit is refused until there is a checkpoint.
+// Our own checkpoint would keep the file for good, so only a person may ask for one.
 //
 // Only the table's files show whether a remove is stray. A [Record] has the removes that may be, so that nearly all
 // commits need no look at these files.

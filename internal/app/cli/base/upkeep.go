@@ -50,7 +50,8 @@ func (a *App) CheckpointIfDue(ctx context.Context, t *Writable, first, last int6
 	if !upkeep.ReadLast(ctx, t.Log).Due(ctx, t.Log, t.Head().Metadata, last, time.Now()) {
 		return done, false
 	}
-	written, err := a.Checkpoint(ctx, t.Log, maintenance.CheckpointOptions{Version: &last, Zone: a.Writers(zone)})
+	o := maintenance.CheckpointOptions{Version: &last, Zone: a.Writers(zone), Automatic: true}
+	written, err := a.Checkpoint(ctx, t.Log, o)
 	if err != nil {
 		a.Warn(fmt.Errorf("the change is committed, but version %d got no checkpoint: %w", last, err))
 		return done, false
