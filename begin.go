@@ -43,7 +43,7 @@ func (t *Table) BeginWhere(ctx context.Context, reads ...Read) (_ *Transaction, 
 func (t *Table) Commit(ctx context.Context, txn *Transaction) (committed Committed, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
-	batches := t.live.Batches()
+	batches := t.live.BatchesOf(txn)
 	err = t.submit(ctx, txn, func(txn *Transaction) (err error) {
 		committed, err = t.state.Commit(ctx, txn)
 		return batches.UnlessOvertaken(ctx, txn.Actions, err)

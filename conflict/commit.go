@@ -52,6 +52,9 @@ type Committer struct {
 	toldRestarts int // how many of the tail's restarts the owner knows; protected by notifying
 	batches      batchLookups
 	confirmer    *confirmer
+	arrivals     arrivals
+	// These say what the program has committed so far: a blind append, and a read at WriteSerializable.
+	hasAppended, hasReadWeakly atomic.Bool
 
 	dataFiles logstore.Store
 	cache     *filecache.Cache // in front of dataFiles; nil if the caller has set Options.DataFiles
@@ -101,6 +104,7 @@ func newCommitterWithin(
 	}
 	com := &Committer{log: log, checker: checker, o: o, arbiter: arbiter, notifying: semaphore.NewWeighted(1)}
 	com.opened = host.Detach(ctx)
+	com.arrivals.nextPoll.Store(new(polledEnd))
 	com.line = line
 	com.writer = line.Writer()
 	state := log.SharedState()
@@ -219,10 +223,10 @@ type Committed struct {
 // The error then matches [action.ErrLimit]. Split the transaction, or raise the limit in all programs.
 //
 // Commit makes sure that the transaction's files exist if a vacuum may have deleted them: after a pause, after a VACUUM
-// in the log, for a restore, and if they are half an hour old, or half as old as the table's retention. That takes a
-// request for each file. If one is missing, or a VACUUM is deleting it, the error matches [ErrFilesGone]. To learn of
-// VACUUMs, it reads the commits that it has skipped while the files were written, unless an [Index] of the same Log has
-// read them. It reads at most 1,000 commits from before the Log was opened.
+// in the log, for a restore, and if they are half an hour old, or half as old as the table's retention. It opens a few
+// files, and finds many by listings. If one is missing, or a VACUUM is deleting it, the error matches [ErrFilesGone].
+// To learn of VACUUMs, it reads the commits that it has skipped while the files were written, unless an [Index] of the
+// same Log has read them. It reads at most 1,000 commits from before the Log was opened.
 //
 // The transaction id of the commit is the one in the transaction's commitInfo, or a new one if there is none. If a
 // caller commits a transaction with a known id again, unchanged and with the same read version, Commit returns the
@@ -249,8 +253,8 @@ type CommitOptions struct {
 	// Budget is how long a transaction keeps trying while it loses races to transactions that don't conflict with it,
 	// or while the store is too busy to write ([logstore.ErrNotWritten]), because it is then only queueing. For a blind
 	// append, Budget also covers other failures of the store. 0 means one minute. Waits for a pause and for
-	// [IntervalProperty] don't count. If the store leaves a commit without an answer until the budget is spent, but for
-	// at least five seconds, the outcome is unknown.
+	// [IntervalProperty] don't count, and neither does looking for old files. If the store leaves a commit without an
+	// answer until the budget is spent, but for at least five seconds, the outcome is unknown.
 	// If Budget is negative, Retries limits the attempts, whatever the cause of failure.
 	Budget time.Duration
 	// Retries is how many times in a row a transaction that reads is retried after the store failed; 0 means 3,

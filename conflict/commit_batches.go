@@ -122,15 +122,12 @@ func hasBatches(h *deltalog.Head) bool {
 
 // confirmRefusal checks that the log still has a batch that was refused as committed. If its commit may have been
 // overwritten, the error asks for a redo instead. The caller would drop the batch for good, so this can't wait for the
-// ledger's next comparison. An overtaken batch gets [ErrOvertaken]. Other errors pass unchanged.
+// ledger's next comparison. Other errors pass unchanged.
 //
 // winners is the basis of the commits that the transaction was checked against.
 func (c *Committer) confirmRefusal(ctx context.Context, txn *Transaction, winners ledger.Basis, refusal error) error {
 	f, ok := errors.AsType[*Conflict](refusal)
-	if ok && f.Reason == BatchOvertaken && !c.o.owner.IsTable {
-		return overtakenError(f.App)
-	}
-	if !ok || f.Reason != BatchCommitted || !c.ledger.WatchesCommits() {
+	if !ok || !f.refusesBatch() || !c.ledger.WatchesCommits() {
 		return refusal
 	}
 	version := f.Winner.Version
@@ -211,15 +208,17 @@ func (c *Committer) commitOf(ctx context.Context, batch *action.Txn, version int
 
 // commitsBack yields the commits from the version last down to first.
 func (c *Committer) commitsBack(ctx context.Context, last, first int64) iter.Seq2[*deltalog.Commit, error] {
-	read := func(ctx context.Context, version int64) (*deltalog.Commit, error) {
-		if known := c.tail.commit(version); known != nil {
-			return known, nil
-		}
-		return c.log.Commit(ctx, version)
-	}
 	var versions []int64
 	for v := last; v >= first; v-- {
 		versions = append(versions, v)
 	}
-	return ordered.Map(ctx, maxSearched/4, ordered.Items(versions), read, nil)
+	return ordered.Map(ctx, maxSearched/4, ordered.Items(versions), c.knownCommit, nil)
+}
+
+// knownCommit returns a commit from the tail, or else from the log.
+func (c *Committer) knownCommit(ctx context.Context, version int64) (*deltalog.Commit, error) {
+	if known := c.tail.commit(version); known != nil {
+		return known, nil
+	}
+	return c.log.Commit(ctx, version)
 }

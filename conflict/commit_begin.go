@@ -22,16 +22,21 @@ import (
 //
 // That version may be a minute old, and only Commit checks the newer ones. So the transaction must not skip its commit,
 // even if it finds nothing to change. If your program may skip it, call [Committer.Refresh] first, or use
-// [Index.Begin]. Do the same in mode [Off], which follows Delta: an operation without actions ignores new files.
+// [Index.Begin].
 //
 // Begin waits for no request if the committer has seen the end of the log within the last minute, as after each commit.
 // Otherwise it reads the new commits, or opens the log if the committer knows no version yet. It also starts the read
 // by which the commit confirms that the table still exists.
+//
+// At [WriteSerializable], a commit ignores blind appends. So there Begin always reads the new commits, unless the
+// committer has only appended so far. If it hasn't read them, a transaction that reads is checked as [Serializable].
 func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
 	ctx, explain := c.track(ctx)
 	defer explain(&err)
+	arrival := c.arrive()
 	newest := c.tail.newestState()
-	usable := newest != nil && c.isNewest(newest)
+	usable := newest != nil && c.isNewest(newest) && !c.expectsWeakRead(newest)
+	mayBeOld := usable
 	// Once is enough, unless other goroutines meanwhile commit on versions that the committer doesn't know.
 	const maxRefreshes = 3
 	for try := 0; !usable && try < maxRefreshes; try++ {
@@ -54,10 +59,21 @@ func (c *Committer) Begin(ctx context.Context) (_ *Transaction, err error) {
 		return nil, err
 	}
 	txn.removes = removesUpTo(c.log, txn.ReadVersion)
-	if !c.o.owner.IsTable {
+	txn.arrival = arrival
+	if !c.o.owner.IsTable { // a table knows which of its calls have polled
+		txn.mayBeOld = mayBeOld
 		txn.confirmation = c.confirmer.expect()
 	}
 	return txn, nil
+}
+
+// expectsWeakRead reports whether the next transaction is likely to read at [WriteSerializable]. A wrong answer costs a
+// poll or a conflict, and no row: see [Transaction.level].
+func (c *Committer) expectsWeakRead(newest *deltalog.Head) bool {
+	if c.o.owner.IsTable {
+		return false
+	}
+	return c.hasReadWeakly.Load() || !c.hasAppended.Load() && TableIsolation(newest.Metadata).Level == WriteSerializable
 }
 
 // isNewest reports whether the log ended with a known version within the last minute.
@@ -70,16 +86,20 @@ func (c *Committer) isNewest(s *deltalog.Head) bool {
 func (c *Committer) Refresh(ctx context.Context) (err error) {
 	ctx, explain := c.track(ctx)
 	defer explain(&err)
+	poll := c.arrivals.beginPoll()
 	followed, err := c.refresh(ctx)
-	if err != nil || followed {
+	if err != nil {
 		return err
 	}
-	newest, err := c.log.Head(ctx)
-	if err != nil {
-		return fmt.Errorf("reading the newest version: %w", err)
+	if !followed {
+		newest, err := c.log.Head(ctx)
+		if err != nil {
+			return fmt.Errorf("reading the newest version: %w", err)
+		}
+		c.jumpTo(newest)
+		c.recordEndAt(newest)
 	}
-	c.jumpTo(newest)
-	c.recordEndAt(newest)
+	poll.Store(c.Head())
 	return nil
 }
 

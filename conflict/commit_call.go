@@ -13,6 +13,7 @@ import (
 type commitCall struct {
 	c       *Committer
 	began   time.Time
+	arrival Arrival
 	report  Finished
 	explain func(*error)
 }
@@ -25,7 +26,7 @@ type memberCosts struct {
 
 // beginCall also returns the context for the call's work. The caller must finish the call.
 func (c *Committer) beginCall(ctx context.Context, txn *Transaction) (context.Context, *commitCall) {
-	k := &commitCall{c: c, began: c.o.Clock.Now()}
+	k := &commitCall{c: c, began: c.o.Clock.Now(), arrival: c.arrivalOf(txn)}
 	ctx, k.explain = c.track(ctx)
 	if txn.CommitInfo != nil {
 		k.report.TxnID = txn.CommitInfo.TxnID()
@@ -86,6 +87,9 @@ func (k *commitCall) finishWith(ctx context.Context, m *member) (Committed, erro
 	k.report.Version = m.committed.Version
 	k.report.Passed = m.committed.Passed
 	err := k.c.confirmRefusal(ctx, m.candidate.txn, m.basis, m.err)
+	if !k.c.o.owner.IsTable { // a table knows when its own calls began
+		err = k.c.unlessOvertaken(ctx, k.arrival, m.candidate.txn.Actions, err)
+	}
 	return m.committed, k.finish(ctx, err)
 }
 

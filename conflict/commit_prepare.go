@@ -37,6 +37,7 @@ type member struct {
 	// confirmed says that the committer has looked for the files then.
 	existed   hazards.Moment
 	confirmed bool
+	searched  instant // when that search ended
 	// beganFirst is set if the transaction began before its files were written. Every commit that can harm them is then
 	// one of its winners.
 	beganFirst bool
@@ -67,6 +68,12 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 		return nil, c.confirmRefusal(ctx, txn, before, err)
 	}
 	t.listDrafts()
+	if t.blind {
+		c.hasAppended.Store(true)
+	}
+	if txn.readsPastAppends() {
+		c.hasReadWeakly.Store(true)
+	}
 	if txn.head != nil {
 		c.hazards.Skip(txn.head.Version, txn.head.Metadata, txn.head.Timestamp())
 	}

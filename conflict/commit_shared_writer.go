@@ -124,7 +124,6 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 		return nil
 	}
 	o := &ownOffer{offerName: offerfile.NewName(from), raced: g.pacer.Count > 0, made: g.c.now()}
-	g.offer = o // before callers are told what to resolve if they leave
 	err := g.fillOffer(ctx, o)
 	if err == nil && len(g.members) > 0 && g.c.watch != nil {
 		err = g.c.watch.refuse(ctx, g.members[0].candidate, newest.Version+1)
@@ -133,6 +132,10 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 		g.refusals = maxRefusals
 	}
 	if err != nil || len(g.members) == 0 || ctx.Err() != nil || g.offeredFrom() != from || g.filesHaveAged() {
+		return nil
+	}
+	g.offer = o // callers are told to resolve it if they leave
+	if !g.tellCallers() {
 		g.offer = nil
 	}
 	return g.offer
@@ -178,7 +181,8 @@ func (g *commitGroup) fillOffer(ctx context.Context, o *ownOffer) error {
 		return include(t, g.calls(), false)
 	}
 	g.refuseRuleBreakers()
-	g.publishIDToCallers()
+	g.dropLeavers()
+	g.renewID()
 	inGroup := len(g.members) > 1
 	for i, m := range slices.Clone(g.members) {
 		err := include(m.candidate, m.calls(), inGroup)

@@ -95,6 +95,8 @@ func TestWhatACommitterRemembersChangesNoCommit(t *testing.T) {
 				}
 				copied.SetModTime(e.Name, e.ModTime)
 			}
+			time.Sleep(time.Millisecond)
+			txn.began = time.Now() // the call of the other transaction begins with its commit, too
 			got, err := remembers.Commit(t.Context(), txn)
 			fresh := *txn
 			fresh.head, fresh.ReadTimestamp = nil, nil

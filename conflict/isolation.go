@@ -104,8 +104,22 @@ func isolationOf(t *Transaction, mode Mode) Isolation {
 	return level.For(t.Actions, t.operation())
 }
 
-// level returns the level of the transaction if it changes data.
+// level returns the level of the transaction if it changes data. WriteSerializable may order a blind append after the
+// transaction only if the two are concurrent. An old version may lack one that was acknowledged before Begin.
 func (t *Transaction) level() Isolation {
+	if t.mayBeOld && t.readsPastAppends() {
+		return Isolation{Serializable, "the version read may be old"}
+	}
+	return t.wantedLevel()
+}
+
+// readsPastAppends reports whether the transaction reads, and wants a level that ignores blind appends.
+func (t *Transaction) readsPastAppends() bool {
+	return t.readsSomething() && t.wantedLevel().Level == WriteSerializable
+}
+
+// wantedLevel returns the level that the transaction or its table sets.
+func (t *Transaction) wantedLevel() Isolation {
 	switch {
 	case t.Isolation != nil:
 		return *t.Isolation
@@ -126,7 +140,7 @@ func (t *Transaction) meansNoChange(mode Mode) bool {
 	if r := rearrangementOf(t); r != nil {
 		return r.plausible() || likeDelta && r.named()
 	}
-	return likeDelta
+	return likeDelta && !t.mayBeOld // it may have found nothing only because its version is old
 }
 
 // changesData reports whether any action does more than rearrange rows or update row tracking's own metadata.

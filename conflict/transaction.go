@@ -36,6 +36,8 @@ type Transaction struct {
 	ReadTimestamp *int64
 	head          *deltalog.Head // what the fields were filled in from; nil if the caller set them
 	began         time.Time      // when they were filled in
+	arrival       Arrival        // of the Begin that filled them in; zero if there was none
+	mayBeOld      bool           // that Begin has not polled the log, so head may lack acknowledged commits
 	origin        origin         // of head; zero unless an Index has begun the transaction
 	removes       earlierRemoves // up to head; zero if the caller set the fields
 	confirmation  int64          // of the table, which began with the transaction; 0 if there is none
@@ -122,6 +124,10 @@ type Transaction struct {
 // ExpectConfirmation names the read that confirms the table while the transaction is prepared. An open table calls it
 // with the result of [tablestate.State.ExpectCommit]. Programs don't call it.
 func (t *Transaction) ExpectConfirmation(number int64) { t.confirmation = number }
+
+// DoubtVersion declares that the transaction's version may lack acknowledged commits. An open table calls it for the
+// transactions that it gives to the program without a poll of the log. Programs don't call it.
+func (t *Transaction) DoubtVersion() { t.mayBeOld = true }
 
 // A RowFinder returns the first row of a data file that a transaction would have read, among the rows for which wanted
 // returns true. It ignores the file's deletion vector. The add action may have no more than a path and partition
@@ -430,6 +436,7 @@ func (t *Transaction) ReadFrom(s *deltalog.Snapshot) error {
 		t.selected = nil
 	}
 	err := t.readHead(s.Head())
+	t.mayBeOld = false
 	t.removes = earlierRemoves{view: s.StrayView(), log: s.Log()}
 	return err
 }
@@ -446,6 +453,7 @@ func (t *Transaction) readHead(h *deltalog.Head) error {
 	t.ReadTimestamp = h.Timestamp()
 	t.head, t.Txns = h, nil
 	t.began = time.Now()
+	t.arrival = Arrival{}
 	t.origin = origin{}
 	t.removes = earlierRemoves{}
 	t.confirmation = 0

@@ -71,10 +71,13 @@ func (a *Attempts) forgetSetback() { a.setback = 0 }
 // ResetBackoff records that the store has answered, so that the wait after its next failure is short again.
 func (a *Attempts) ResetBackoff() { a.backoffs = 0 }
 
+// Excuse keeps some time from counting against the budget.
+func (a *Attempts) Excuse(took time.Duration) { a.Began = a.Began.Add(took) }
+
 // Waited records how long a wait has taken, with its requests.
 func (a *Attempts) Waited(s Step, took time.Duration) {
 	if s.excused() {
-		a.Began = a.Began.Add(took)
+		a.Excuse(took)
 	}
 	if s.excused() || s.For == ForClaims { // collectors have waited, too
 		a.offer.heard = a.offer.heard.Add(took)

@@ -45,7 +45,11 @@ func (e *outdatedError) Unwrap() error { return e.conflict }
 
 // checkSameColumns returns an error if a column or field of an older version has another name in the view, or is gone.
 // The new rows have the old names, so they would undo the migration even if no row has changed. old may be nil.
+// All columns of a dropped table are gone, whatever the names in the new one.
 func (v *View) checkSameColumns(old *conflict.Transaction) error {
+	if old != nil && old.Metadata.ID != v.Txn.Metadata.ID {
+		return live.ErrReplaced
+	}
 	if old == nil || old.Metadata.SchemaString == v.Txn.Metadata.SchemaString {
 		return nil
 	}

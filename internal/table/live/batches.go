@@ -8,21 +8,27 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
 )
 
 // Batches gives one call of a user the right answer about its numbered batches.
 type Batches struct {
-	state *State
-	began *deltalog.Head // the newest version that was known when the call began
+	state   *State
+	arrival conflict.Arrival
+	table   string // the id of the table when the call began
 }
 
 // Batches must be called when a user's call begins, before it waits or reads a stream.
-func (t *Table) Batches() Batches { return Batches{state: t.state, began: t.state.Head()} }
+func (t *Table) Batches() Batches { return t.BatchesOf(nil) }
+
+// BatchesOf is Batches for a call that began with a transaction, which may be nil.
+func (t *Table) BatchesOf(txn *conflict.Transaction) Batches {
+	return Batches{state: t.state, arrival: t.state.group.Arrive(txn), table: t.state.Head().Metadata.ID}
+}
 
 // Answer returns the error for the caller of a change with some actions, given the error of that change.
 func (b Batches) Answer(ctx context.Context, actions []action.Action, err error) error {
+	err = b.state.unlessDropped(ctx, b.table, err)
 	return b.UnlessOvertaken(ctx, actions, b.unlessResent(ctx, actions, err))
 }
 
@@ -31,7 +37,7 @@ func (b Batches) UnlessOvertaken(ctx context.Context, actions []action.Action, e
 	if err == nil {
 		return nil
 	}
-	return b.state.group.UnlessOvertaken(ctx, b.began, actions, err)
+	return b.state.group.UnlessOvertaken(ctx, b.arrival, actions, err)
 }
 
 // unlessResent returns the error of a change, unless the table has the numbered batches among its actions. A change

@@ -51,6 +51,7 @@ func (s *State) BeginOwn(ctx context.Context) (*conflict.Transaction, error) {
 	if err != nil {
 		return nil, err
 	}
+	txn.DoubtVersion()
 	const polls = false
 	txn.ExpectConfirmation(s.table.expect(polls))
 	return txn, nil

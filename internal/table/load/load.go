@@ -17,6 +17,8 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -71,12 +73,25 @@ func (l *Load) WriteFor(ctx context.Context, d retry.Definition) error {
 	if err == nil {
 		l.Files, next = next, l.Files
 	} else if written && l.Once {
-		err = fmt.Errorf("another writer changed the table's definition after the rows were written: %w", err)
+		err = l.rewriteError(ctx, d, err)
 	} else if l.Once {
 		l.failed = err
 	}
 	l.delete(ctx, next.Adds)
 	return err
+}
+
+// rewriteError explains why the rows of a stream couldn't be written again for another definition.
+func (l *Load) rewriteError(ctx context.Context, d retry.Definition, cause error) error {
+	switch {
+	case ctx.Err() != nil:
+		return cause
+	case d.Metadata.ID != l.base.Metadata.ID:
+		return live.Replaced(cause)
+	case errors.Is(cause, logstore.ErrNotFound):
+		return fmt.Errorf("not committed: %w: write the rows again: %v", conflict.ErrFilesGone, cause)
+	}
+	return fmt.Errorf("another writer changed the table's definition after the rows were written: %w", cause)
 }
 
 // Finish deletes the files, unless the result of the commit says that the table has them, or may have.

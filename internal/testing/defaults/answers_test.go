@@ -30,15 +30,16 @@ func batch(number int64) action.Action { return &action.Txn{AppID: "source", Ver
 
 // during calls write, and calls f while that call is under way.
 func during(route string, write func(work func()) error, f func()) error {
+	later := func() {
+		time.Sleep(time.Millisecond) // the unit of a commit's time
+		f()
+	}
 	if callsWork(route) {
-		return write(sync.OnceFunc(f))
+		return write(sync.OnceFunc(later))
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() {
-		time.Sleep(time.Millisecond)
-		f()
-	})
+	running.Go(later)
 	return write(noWork)
 }
 
