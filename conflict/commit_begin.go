@@ -87,12 +87,12 @@ func (c *Committer) Refresh(ctx context.Context) (err error) {
 	ctx, explain := c.track(ctx)
 	defer explain(&err)
 	poll := c.arrivals.beginPoll()
-	followed, err := c.refresh(ctx)
+	readHead, err := c.refresh(ctx)
 	if err != nil {
 		return err
 	}
-	if !followed {
-		newest, err := c.log.Head(ctx)
+	if readHead != nil {
+		newest, err := readHead(ctx)
 		if err != nil {
 			return fmt.Errorf("reading the newest version: %w", err)
 		}
@@ -125,27 +125,28 @@ func (c *Committer) recordEndAt(newest *deltalog.Head) {
 	}
 }
 
-// refresh reads the commits after the newest known version. It returns false if a snapshot is needed instead.
-func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
+// refresh reads the commits after the newest known version. If it returns a function, it has skipped them, and
+// the caller has to read the newest version by that function.
+func (c *Committer) refresh(ctx context.Context) (readHead func(context.Context) (*deltalog.Head, error), err error) {
 	state := c.tail.newestState()
 	if state == nil {
-		return false, nil
+		return c.log.Head, nil
 	}
 	start := c.now()
 	var replaced error
 	var reading sync.WaitGroup
 	reading.Go(func() { replaced = c.checkNotReplaced(ctx, state) })
-	files, err := c.log.After(ctx, state.Version)
+	files, listedHead, err := c.log.AfterWithHead(ctx, state.Version)
 	reading.Wait()
 	var gap *deltalog.GapError
 	switch {
 	case errors.As(err, &gap), errors.Is(replaced, ErrCleanedUp):
 		c.tail.forget()
-		return false, nil
+		return c.log.Head, nil
 	case err != nil || replaced != nil:
-		return false, fmt.Errorf("reading the newest version: %w", cmp.Or(err, replaced))
+		return nil, fmt.Errorf("reading the newest version: %w", cmp.Or(err, replaced))
 	case c.tail.newestState() == nil: // the listing has contradicted it
-		return false, nil
+		return c.log.Head, nil
 	}
 	newest := state.Version + int64(len(files))
 	skippable := len(files) > maxFollowed && state.Size != nil // the table has checksum files, so a head costs little
@@ -154,18 +155,18 @@ func (c *Committer) refresh(ctx context.Context) (followed bool, err error) {
 	case skippable && c.followsForBatches(ctx, state, newest):
 		inFlight = fileindex.ReadAhead(files)
 	case skippable, fileindex.PrefersCheckpoint(ctx, c.log, 0, state.Version, int64(len(files))):
-		return false, nil
+		return listedHead, nil
 	}
 	switch err := c.follow(ctx, state, files, inFlight); {
 	case err != nil && skippable: // a head may not need that commit, and has no limit on its size
-		return false, nil
+		return c.log.Head, nil
 	case errors.Is(err, logstore.ErrNotFound): // cleaned up since the listing
-		return false, nil
+		return c.log.Head, nil
 	case err != nil:
-		return false, fmt.Errorf("reading the newest version: %w", err)
+		return nil, fmt.Errorf("reading the newest version: %w", err)
 	}
 	c.tail.recordEnd(logEnd{state.Metadata.ID, newest, start})
-	return true, nil
+	return nil, nil
 }
 
 // follow moves the tail on by the listed commits after a state.

@@ -56,11 +56,12 @@ func (l *Log) listingMayConfirm(known *Head) bool {
 
 // followByListing reads the commit of a head again only if the listing shows another entry for it.
 func (l *Log) followByListing(ctx context.Context, known *Head) (commits []CommitFile, continued bool, err error) {
-	listed, commits, err := l.atAndAfter(ctx, known.Version)
+	ls, commits, err := l.listAfter(ctx, known.Version)
 	if err != nil {
 		return nil, false, err
 	}
-	if ledger.SameEntry(listed, known.Entry) {
+	own := between(ls.commits, known.Version, known.Version)
+	if len(own) > 0 && ledger.SameEntry(own[0].Entry, known.Entry) {
 		return commits, true, nil
 	}
 	continued, err = l.continues(ctx, known)

@@ -12,6 +12,15 @@ type hint struct {
 	version int64    // a place to start listing; 0 if there is no hint
 	names   []string // the checkpoint's files, relative to the table's root; nil if unknown
 	actions int64    // in the checkpoint; 0 if unknown
+	listed  *listing // has the checkpoint and all later files; nil if the log has yet to be listed
+}
+
+// listHinted lists the log from a hint's checkpoint on.
+func (l *Log) listHinted(ctx context.Context, h hint) (*listing, error) {
+	if h.listed != nil {
+		return h.listed, nil
+	}
+	return l.list(ctx, h.version)
 }
 
 // hint reads _last_checkpoint. It ignores all errors.

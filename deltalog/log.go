@@ -125,27 +125,38 @@ func (l *Log) After(ctx context.Context, version int64) ([]CommitFile, error) {
 	if version < 0 {
 		return l.TrustedSince(ctx, version)
 	}
-	_, commits, err := l.atAndAfter(ctx, version)
+	_, commits, err := l.listAfter(ctx, version)
 	return commits, err
 }
 
-// atAndAfter is like [Log.After]. It also returns the entry of the version's own commit, which is zero if that is gone.
-func (l *Log) atAndAfter(ctx context.Context, version int64) (own logstore.Entry, later []CommitFile, err error) {
-	later, err = withoutGaps(func() ([]CommitFile, error) {
-		ls, err := l.listNew(ctx, l.listFrom(version, version))
+// AfterWithHead is like [Log.After], for a caller that may skip the commits if they are many. head is like [Log.Head],
+// but uses the same listing if that has a checkpoint. The version must not be negative.
+func (l *Log) AfterWithHead(
+	ctx context.Context, version int64,
+) (commits []CommitFile, head func(context.Context) (*Head, error), err error) {
+	ls, commits, err := l.listAfter(ctx, version)
+	if err != nil || len(ls.checkpoints) == 0 {
+		return commits, l.Head, err
+	}
+	head = func(ctx context.Context) (*Head, error) {
+		return buildVersion(ctx, l, nil, hint{version: ls.checkpoints[0].version, listed: ls}, l.head)
+	}
+	return commits, head, nil
+}
+
+// listAfter is like [Log.After]. It also returns the listing, which includes the version itself.
+func (l *Log) listAfter(ctx context.Context, version int64) (ls *listing, later []CommitFile, err error) {
+	later, err = withoutGaps(func() (_ []CommitFile, err error) {
+		ls, err = l.listNew(ctx, l.listFrom(version, version))
 		if err != nil {
 			return nil, err
 		}
 		if newest, _ := ls.newest(); newest < version {
 			return nil, &GapError{Version: version, Missing: []Range{{version, version}}}
 		}
-		own = logstore.Entry{}
-		if at := between(ls.commits, version, version); len(at) > 0 {
-			own = at[0].Entry
-		}
 		return l.trustedAfter(ctx, ls, version)
 	})
-	return own, later, err
+	return ls, later, err
 }
 
 // after returns the commits after a version. The listing must include all of them.

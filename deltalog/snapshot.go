@@ -131,7 +131,7 @@ func listAndBuild[T any](
 ) (state T, err error) {
 	if h.version > 0 {
 		// Ignore errors here: the complete listing below gives a better error, or succeeds.
-		if ls, err := l.list(ctx, h.version); err == nil && len(ls.checkpoints) > 0 {
+		if ls, err := l.listHinted(ctx, h); err == nil && len(ls.checkpoints) > 0 {
 			if segments, err := ls.segments(version); err == nil && len(segments[0].checkpoint.names) > 0 {
 				if state, err = build(ctx, segments[0]); err == nil || !isBadCheckpoint(err) {
 					return state, err
