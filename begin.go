@@ -109,8 +109,8 @@ func onlyContinuesBatches(txn *Transaction) bool {
 	})
 }
 
-// Validate returns the error with which [Table.Commit] would reject a transaction before its first attempt. It writes
-// nothing, and doesn't look for conflicts.
+// Validate returns the error with which [Table.Commit] would reject a transaction before its first attempt, as
+// [conflict.Committer.Validate] does. It writes nothing, and doesn't look for conflicts.
 func (t *Table) Validate(ctx context.Context, txn *Transaction) (err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)

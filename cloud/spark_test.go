@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -25,8 +26,8 @@ import (
 var sparkCommits = flag.Int("spark", 0, "how many times Spark commits in each part of TestBesideSpark")
 
 // Spark and committers behind faults race for the same versions. Each commit that either side was acknowledged must be
-// in the log exactly once. Only S3SingleDriverLogStore, the default before Delta 4.5, overwrites commits. The
-// committers must report exactly those.
+// in the log exactly once. Only S3SingleDriverLogStore, the default before Delta 4.5 and its fallback since,
+// overwrites commits. The committers must report exactly those, and a default committer must refuse only beside it.
 func TestBesideSpark(t *testing.T) {
 	if *sparkCommits == 0 { // Spark takes a gigabyte to install
 		t.Skip("SKIPPED, not checked beside Spark: run ../spark/setup.sh, and this test with -spark 30")
@@ -48,6 +49,7 @@ func TestBesideSpark(t *testing.T) {
 	t.Run("single", func(t *testing.T) {
 		onS3(t, true, "spark.delta.logStore.s3a.impl=io.delta.storage.S3SingleDriverLogStore")
 	})
+	t.Run("fallback", func(t *testing.T) { onS3(t, true, "spark.hadoop.fs.s3a.create.conditional.enabled=false") })
 	t.Run("locktable", func(t *testing.T) {
 		if _, err := os.Stat(sparkPath("jars", "lock-table-with-endpoint.jar")); err != nil {
 			t.Skipf("SKIPPED, not checked with Spark's lock table: %v; give ../spark/setup.sh the source of Delta Lake",
@@ -243,6 +245,21 @@ func (r *sparkRace) run(table string, settings []string) {
 	r.elapsed = time.Since(begin)
 }
 
+// validateByDefault returns the error with which a new committer would refuse to commit.
+func (r *sparkRace) validateByDefault() error {
+	ctx := r.t.Context()
+	c, err := conflict.NewCommitter(ctx, deltalog.Open(r.plain, deltalog.Options{}), conflict.CommitOptions{})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	txn, err := c.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	return c.Validate(ctx, txn)
+}
+
 // check compares the log with what the writers were told.
 func (r *sparkRace) check(overwrites bool) {
 	t := r.t
@@ -266,8 +283,11 @@ func (r *sparkRace) check(overwrites bool) {
 	if r.files != len(inLog) {
 		t.Errorf("Spark counts %d files, and the log has %d", r.files, len(inLog))
 	}
-	if overwrites != (len(r.overwritten) > 0) || overwrites && r.warnings != 2 {
+	if overwrites != (len(r.overwritten) > 0) || overwrites != (r.warnings > 0) || overwrites && r.warnings != 2 {
 		t.Errorf("%d commits were overwritten, and %d committers warned of Spark", len(r.overwritten), r.warnings)
+	}
+	if err := r.validateByDefault(); errors.Is(err, conflict.ErrSpark) != overwrites || err != nil && !overwrites {
+		t.Errorf("a committer with default options: %v", err)
 	}
 	if min(r.won, r.lost) <= *sparkCommits/10 {
 		t.Error("the writers have hardly raced, or one side has won nearly all races")

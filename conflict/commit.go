@@ -246,6 +246,24 @@ func (c *Committer) Commit(ctx context.Context, txn *Transaction) (Committed, er
 	return call.finishWith(ctx, m)
 }
 
+// Validate returns the error with which Commit would reject a transaction before its first attempt, such as a table
+// feature that this writer doesn't support, a commit that is too large, or [ErrSpark]. It writes nothing, and doesn't
+// look for conflicts. To ask before you write any files, pass the transaction as Begin has returned it.
+func (c *Committer) Validate(ctx context.Context, txn *Transaction) error {
+	if txn == nil {
+		return nilTransaction()
+	}
+	m, err := c.prepare(ctx, txn)
+	if err != nil {
+		return err
+	}
+	markPaced(m.candidate, c.o.Clock.Now())
+	if _, err := c.encodeWithinLimit(m.candidate); err != nil {
+		return err
+	}
+	return c.checkSpark(ctx, m.candidate)
+}
+
 // CommitOptions configure how transactions are committed. The zero CommitOptions is valid.
 type CommitOptions struct {
 	Options // of the checks

@@ -373,9 +373,6 @@ func (c *Committer) notifyMoved() {
 func (c *Committer) moved(commit *deltalog.Commit) {
 	c.notePause(commit)
 	c.noteTurn(commit)
-	if c.watch != nil {
-		c.watch.see(commit)
-	}
 	if c.cache != nil {
 		c.cache.Moved(commit)
 	}

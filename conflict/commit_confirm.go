@@ -219,7 +219,7 @@ func (k *confirmer) start(polled bool) *confirmation {
 		go k.run(k.c.opened, r, compared) // a closed Committer can still commit
 	}
 	if w := k.c.watch; w != nil {
-		k.running.Go(func() { w.searchAhead(k.life, newest.Version+1) })
+		k.running.Go(func() { w.searchAhead(k.life, newest, history) })
 	}
 	return r
 }

@@ -38,7 +38,7 @@ func (e *OverwrittenError) Error() string {
 	text := fmt.Sprintf(
 		"version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
 			"of that transaction are lost, apply them again; "+
-			"writers that don't use conditional writes, such as Delta on Spark by default, must not "+
+			"writers that don't use conditional writes, such as Delta on Spark before 4.5, must not "+
 			"share a table "+
 			"on S3 or in a local directory", e.Version, e.TxnID, e.Operation, e.Winner)
 	if e.Table != "" {
@@ -108,7 +108,7 @@ func newWatch(c *Committer) *overwriteWatch {
 	return w
 }
 
-// add watches a commit. The first one also starts the search for earlier commits by Spark.
+// add watches a commit.
 func (w *overwriteWatch) add(o *ownCommit) {
 	o.at = w.c.o.Clock.Now()
 	w.mu.Lock()
@@ -119,11 +119,6 @@ func (w *overwriteWatch) add(o *ownCommit) {
 	w.own = append(w.own, o)
 	if w.compared.IsZero() {
 		w.compared = o.at
-		w.running.Go(func() {
-			ctx, cancel := alarm.WithTimeout(w.c.opened, closeTimeout)
-			defer cancel()
-			_ = w.search(ctx, o.version) // after an error, the next comparison searches again
-		})
 	}
 	switch {
 	case w.busy:
@@ -184,7 +179,7 @@ func (w *overwriteWatch) end() {
 	w.mu.Unlock()
 	ctx, cancel := alarm.WithTimeout(w.c.opened, closeTimeout)
 	defer cancel()
-	err := w.compare(ctx) // the search for commits by Spark may still be running
+	err := w.compare(ctx)
 	w.running.Wait()
 	w.mu.Lock()
 	own := w.own
@@ -211,12 +206,7 @@ func (w *overwriteWatch) compare(ctx context.Context) error {
 		return nil
 	}
 	basis := w.c.ledger.Basis()
-	var searching sync.WaitGroup
-	if last := own[len(own)-1]; last.table == w.c.tail.history().table {
-		searching.Go(func() { _ = w.search(ctx, last.version) }) // after an error, the next search goes on
-	}
 	lost, err := w.overwritten(ctx, own)
-	searching.Wait()
 	if err != nil {
 		return fmt.Errorf("comparing versions %d to %d with the log: %w",
 			own[0].version, own[len(own)-1].version, err)

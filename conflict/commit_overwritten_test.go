@@ -311,10 +311,10 @@ func TestUnreadCommitDoesNotHideSpark(t *testing.T) {
 	defer c.Close()
 	s := &c.watch.sparkDetector
 	plain := &candidate{txn: &Transaction{}}
-	if err := s.refuse(t.Context(), plain, 3); !errors.Is(err, logstore.ErrNotWritten) {
+	if err := s.refuse(t.Context(), plain, safeRange{first: 3, next: 3}); !errors.Is(err, logstore.ErrNotWritten) {
 		t.Errorf("while a commit can't be read: %v", err)
 	}
-	if err := s.refuse(t.Context(), plain, 3); !errors.Is(err, ErrSpark) {
+	if err := s.refuse(t.Context(), plain, safeRange{first: 3, next: 3}); !errors.Is(err, ErrSpark) {
 		t.Errorf("afterwards: %v", err)
 	}
 }

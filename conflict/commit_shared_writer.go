@@ -126,7 +126,7 @@ func (g *commitGroup) newOffer(ctx context.Context) *ownOffer {
 	o := &ownOffer{offerName: offerfile.NewName(from), raced: g.pacer.Count > 0, made: g.c.now()}
 	err := g.fillOffer(ctx, o)
 	if err == nil && len(g.members) > 0 && g.c.watch != nil {
-		err = g.c.watch.refuse(ctx, g.members[0].candidate, newest.Version+1)
+		err = g.c.watch.refuse(ctx, g.members[0].candidate, safeUpTo(newest, g.history))
 	}
 	if err != nil { // too large, for example. Other errors occur again when the members are written
 		g.refusals = maxRefusals

@@ -3,6 +3,7 @@ package conflict
 import (
 	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
 	"github.com/deltaskip/deltaskip/internal/delta/commitsize"
+	"github.com/deltaskip/deltaskip/internal/log/hazards"
 )
 
 // This file keeps commits within deltalog.Options.MaxCommitBytes. Only the bytes of a write decide, because rebasing
@@ -21,6 +22,7 @@ func (c *Committer) encodeWithinLimit(t *candidate) ([]byte, error) {
 		// one whose earlier write may still take effect.
 		t.info.Set(turnKey, nil)
 		t.info.Set(collectingKey, nil)
+		t.info.Set(hazards.SafeKey, nil)
 		data = encode(t)
 	}
 	if err := commitsize.Check(int64(len(data)), limit); err != nil {

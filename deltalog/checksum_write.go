@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/log/crcfile"
+	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -59,6 +60,9 @@ func (h *Head) Checksum() []byte {
 		*sum.NumFiles)
 	if sum.InCommitTimestamp != nil {
 		text = fmt.Appendf(text, `"inCommitTimestampOpt":%d,`, *sum.InCommitTimestamp)
+	}
+	if first := h.SafeSince(); first <= h.Version {
+		text = fmt.Appendf(text, `%q:%s,`, hazards.SafeKey, hazards.FormatSafeRun(first, h.Version))
 	}
 	if sum.Txns != nil && len(sum.Txns) <= maxChecksumTxns {
 		text = appendList(text, "setTransactions", sum.Txns)

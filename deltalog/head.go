@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -29,6 +30,7 @@ type Head struct {
 	txns     layered[string, *action.Txn] // by application id
 	partial  bool                         // the log may have applications that txns lacks
 	summed   bool                         // txns stems from a checksum file
+	safe     hazards.SafeRun              // ends with this version
 
 	arbitrated bool     // as in [Log]
 	listed     *segment // from which the head was read; nil if it was derived from another one
@@ -60,6 +62,10 @@ func (h *Head) Txns() (txns iter.Seq2[string, *action.Txn], complete bool) {
 //
 // It asks the ledger each time, because a committer that trusts Spark may be made after the head.
 func (h *Head) doubted() bool { return h.summed && ledger.BasisOf(h).MayBeOverwritten() }
+
+// SafeSince returns the version from which on all commits are known to be by writers that can't overwrite commits: see
+// conflict.SparkPolicy. Nothing is known about earlier versions. It is Version+1 if there is no such commit.
+func (h *Head) SafeSince() int64 { return h.safe.First(h.Version) }
 
 // Timestamp returns the time of the version's commit like [Commit.Timestamp], or nil if it is unknown.
 func (h *Head) Timestamp() *int64 {
@@ -94,6 +100,7 @@ func (h *Head) after(c *Commit) *Head {
 	next.Version, next.Entry = c.Version, c.Entry
 	next.TxnID, next.inCommit = "", nil
 	next.hash = c.hash
+	next.safe = h.safe.After(c.Version, c.Info, c.Entry)
 	next.Size = nil
 	next.NewestAt, next.listed = time.Time{}, nil
 	if c.Info != nil {
@@ -149,6 +156,7 @@ func (s *Snapshot) Head() *Head {
 	}
 	if s.Info != nil {
 		h.TxnID, h.inCommit = s.Info.TxnID(), s.Info.InCommitTimestamp()
+		h.safe = h.safe.After(s.Version, s.Info, h.Entry)
 	}
 	return h
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/internal/delta/filehash"
 	"github.com/deltaskip/deltaskip/internal/delta/logpath"
+	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/logline"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
@@ -141,7 +142,14 @@ func (l *Log) checkpointed(ctx context.Context, set checkpointSet) (*Head, error
 		}
 		all.put(a)
 	}
-	return (&Head{}).after(&all), nil
+	return headOf(&all), nil
+}
+
+// headOf returns the head that has the actions of a whole state. Unlike a commit, they don't show the version's writer.
+func headOf(state *Commit) *Head {
+	h := (&Head{}).after(state)
+	h.safe = hazards.SafeRun{}
+	return h
 }
 
 // headInChecksum reads the state in a checksum file. It fails if the file lacks something other than the batches of
@@ -154,11 +162,12 @@ func (l *Log) headInChecksum(ctx context.Context, file CommitFile) (*Head, error
 	if sum.Protocol == nil || sum.Metadata == nil || sum.Domains == nil && mayHaveDomains(sum.Protocol) {
 		return nil, corrupt(file.Entry.Name, 0, errors.New("it lacks the protocol, the metadata or the domains"))
 	}
-	h := (&Head{}).after(&Commit{
+	h := headOf(&Commit{
 		Version: file.Version, Protocol: sum.Protocol, Metadata: sum.Metadata, Txns: sum.Txns, Domains: sum.Domains,
 	})
 	h.partial = sum.Txns == nil || expires(sum.Metadata)
 	h.summed = true
+	h.safe, _ = hazards.ParseSafeRun(sum.SafeVersions, file.Version)
 	h.TxnID, h.inCommit = sum.TxnID, sum.InCommitTimestamp
 	if sum.NumFiles != nil && sum.TableSizeBytes != nil {
 		h.Size = &Size{*sum.NumFiles, *sum.TableSizeBytes}

@@ -2,9 +2,9 @@ package logstore
 
 import "context"
 
-// Some writers replace commits instead of refusing to: open-source Delta on Spark does so by default on S3 and in local
-// folders. It looks whether a version exists, and then writes it. The optional methods below help other writers to
-// notice.
+// Some writers replace commits instead of refusing to: Delta on Spark does so in local folders, and on S3 unless it
+// uses conditional writes. It looks whether a version exists, and then writes it. The optional methods below help other
+// writers to notice.
 
 // An EntryCreator is a Store that returns what distinguishes a file that it has just created from any later one of that
 // name.
@@ -29,7 +29,7 @@ func (l *Local) SparkOverwrites() bool { return true }
 
 // An Overwritable is a Store that knows whether Delta on Spark may replace commits in it.
 type Overwritable interface {
-	// SparkOverwrites reports whether Delta on Spark, with its default log store, may replace a commit that another
-	// writer has just created.
+	// SparkOverwrites reports whether a log store of Delta on Spark may replace a commit that another writer has just
+	// created.
 	SparkOverwrites() bool
 }

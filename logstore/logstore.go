@@ -96,6 +96,10 @@ type Entry struct {
 	Size    int64  // bytes
 	ModTime time.Time
 	ETag    string // identifies the contents; assigned by the store, or empty
+	// Conditional means that the store has shown Delta's proof of a conditional write, which replaces no file. On S3,
+	// that is the object's metadata delta-log-store-write-id. Listings and caches don't show it, so false proves
+	// nothing.
+	Conditional bool `json:",omitempty"`
 }
 
 // A File is a file open for reading. ReadAt is safe for concurrent use.

@@ -136,13 +136,22 @@ func (b *backend) setEncryption(o Options) error {
 	return nil
 }
 
-// Traits says that Spark overwrites commits, because Delta's default log store for S3 sets no condition.
+// Traits says that Spark overwrites commits, because Delta's older log store for S3 sets no condition.
 func (b *backend) Traits() objects.Traits {
 	return objects.Traits{Unordered: b.directory, ReadsEarly: true, SparkOverwrites: true, EqualParts: b.equalParts}
 }
 
 func entry(key string, size *int64, modified *time.Time, etag *string) logstore.Entry {
 	return logstore.Entry{Name: key, Size: aws.ToInt64(size), ModTime: aws.ToTime(modified), ETag: aws.ToString(etag)}
+}
+
+// writeIDKey names the metadata that Delta's S3LogStore, and ours for Spark, give each conditionally created object.
+const writeIDKey = "delta-log-store-write-id"
+
+// withMetadata completes an entry by the metadata of its object, whose keys Amazon's library has put in lower case.
+func withMetadata(e logstore.Entry, metadata map[string]string) logstore.Entry {
+	e.Conditional = metadata[writeIDKey] != ""
+	return e
 }
 
 func (b *backend) List(ctx context.Context, q objects.Query) (page objects.Page, err error) {
@@ -188,7 +197,7 @@ func (b *backend) Stat(ctx context.Context, key string) (logstore.Entry, error) 
 	if err != nil {
 		return logstore.Entry{}, err
 	}
-	return entry(key, h.ContentLength, h.LastModified, h.ETag), nil
+	return withMetadata(entry(key, h.ContentLength, h.LastModified, h.ETag), h.Metadata), nil
 }
 
 func (b *backend) Tail(ctx context.Context, key string, n int64) ([]byte, logstore.Entry, error) {
@@ -202,7 +211,7 @@ func (b *backend) Tail(ctx context.Context, key string, n int64) ([]byte, logsto
 		return nil, logstore.Entry{}, b.readError(err)
 	}
 	defer o.Body.Close()
-	e := entry(key, o.ContentLength, o.LastModified, o.ETag)
+	e := withMetadata(entry(key, o.ContentLength, o.LastModified, o.ETag), o.Metadata)
 	if _, size, ok := strings.Cut(aws.ToString(o.ContentRange), "/"); ok {
 		if e.Size, err = strconv.ParseInt(size, 10, 64); err != nil {
 			return nil, e, fmt.Errorf("Content-Range %q: %w", *o.ContentRange, err)
@@ -225,7 +234,7 @@ func (b *backend) Read(
 	if err != nil {
 		return nil, logstore.Entry{}, b.readError(err)
 	}
-	return o.Body, entry(key, o.ContentLength, o.LastModified, o.ETag), nil
+	return o.Body, withMetadata(entry(key, o.ContentLength, o.LastModified, o.ETag), o.Metadata), nil
 }
 
 func (b *backend) Put(ctx context.Context, key string, data []byte, c objects.Condition) (etag string, err error) {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
@@ -38,6 +39,41 @@ func TestBodiesAreHashedOnce(t *testing.T) {
 		signsMD5 := strings.Contains(h.Get("Authorization"), "content-md5")
 		if got := h.Get("X-Amz-Content-Sha256"); got != want || signsMD5 != (got == "UNSIGNED-PAYLOAD") {
 			t.Errorf("%s: %v", checksums, h)
+		}
+	}
+}
+
+// A download shows whether Delta has created an object by a conditional write.
+func TestEntriesShowConditionalWrites(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("ETag", `"1"`)
+		if strings.HasSuffix(r.URL.Path, "/new.json") {
+			w.Header().Set("X-Amz-Meta-Delta-Log-Store-Write-Id", "7")
+		}
+		http.ServeContent(w, r, "", time.Now(), strings.NewReader("{}"))
+	}))
+	defer server.Close()
+	keys := aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+		return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
+	})
+	url := "s3://lake/t?region=us-east-1&use_path_style=true&endpoint=" + server.URL
+	s, err := Open(t.Context(), url, Options{Credentials: keys})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for name, want := range map[string]bool{"new.json": true, "old.json": false} {
+		if _, e, err := s.Get(t.Context(), name, 10); err != nil || e.Conditional != want {
+			t.Errorf("Get of %s: %+v, %v", name, e, err)
+		}
+		f, err := s.Open(t.Context(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if f.Entry().Conditional != want {
+			t.Errorf("Open of %s: %+v", name, f.Entry())
 		}
 	}
 }

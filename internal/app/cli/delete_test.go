@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -235,6 +236,21 @@ func TestDryRunFailsLikeTheRealRun(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestDryRunsShowTheRefusalBesideSpark(t *testing.T) {
+	s := newSandbox(t, people)
+	s.run("append t a.csv --create", exitDone)
+	s.run("append t a.csv", exitDone)
+	const info = `{"commitInfo":{"timestamp":%d,"operation":"WRITE","engineInfo":"Kernel-4.5.0/DeltaSink"}}`
+	writeCommit(t, "t", 3, fmt.Sprintf(info, time.Now().UnixMilli()))
+	for _, command := range []string{
+		"append t a.csv", "upsert t a.csv --key id --replace-all-matches", "overwrite t a.csv", "compact t",
+		"delete t --where 'id = 1'", "update t --where 'id = 1' --set id=7", "restore t --version 1",
+		"stats t --recompute",
+	} {
+		s.run(command+" --dry-run", exitError, "deltaskip.trustSpark")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/log/hazards"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
@@ -18,6 +19,7 @@ type Checksum struct {
 	Metadata          *action.Metadata
 	TxnID             string
 	InCommitTimestamp *int64 // milliseconds since 1970-01-01T00:00:00Z
+	SafeVersions      []byte // the JSON of our member [hazards.SafeKey]
 
 	// The lists are nil if left out, and empty if there are none.
 	Txns    []*action.Txn
@@ -51,6 +53,8 @@ func Parse(data []byte) (*Checksum, error) {
 			sum.Txns, err = list[*action.Txn]("txn", value)
 		case "domainMetadata":
 			sum.Domains, err = list[*action.DomainMetadata]("domainMetadata", value)
+		case hazards.SafeKey:
+			sum.SafeVersions = value
 		case "txnId":
 			var id []byte
 			if value[0] == '"' {

@@ -1,5 +1,5 @@
 // Package hazards records what a writer can learn only from the commits themselves: the VACUUMs of other engines,
-// pauses, changes of the retention, and commits by Spark. The state of a version shows none of these.
+// pauses, changes of the retention, and writers that may overwrite commits. The state of a version shows none of these.
 //
 // Committers and indexes skip commits when they are far behind, so a [Record] also knows which versions nobody has
 // read. They pass each commit that they read to the record of their log, so that none has to be read twice.

@@ -51,7 +51,7 @@ type Record struct {
 	vacuum  Moment // the last VACUUM, or change of the retention
 	pause   Moment
 	marks   []sweepMark // by version
-	bySpark *Commit     // the newest one
+	suspect *Commit     // the newest one
 
 	forgotten time.Time // when the log last turned out to have other commits than the known ones
 }
@@ -117,8 +117,8 @@ func (r *Record) See(c *Commit) {
 	if c.AnnouncesPause {
 		r.pause.advance(moment)
 	}
-	if MayOverwrite(c.Info) && (r.bySpark == nil || r.bySpark.Version < c.Version) {
-		r.bySpark = c
+	if MayOverwrite(c.Version, c.Info, c.Entry) && (r.suspect == nil || r.suspect.Version < c.Version) {
+		r.suspect = c
 	}
 }
 
@@ -136,7 +136,7 @@ func (r *Record) forget() {
 	r.gaps = nil
 	r.vacuum.Version = 0
 	r.pause.Version = 0
-	r.bySpark = nil // it may belong to a table that is gone
+	r.suspect = nil // it may belong to a table that is gone
 	r.forgotten = time.Now()
 }
 
@@ -155,11 +155,11 @@ func (r *Record) Since(m Moment) (vacuum, pause bool) {
 	return r.vacuum.after(m), r.pause.after(m)
 }
 
-// BySpark returns the newest seen commit for which [MayOverwrite] holds. It is nil if there is none.
-func (r *Record) BySpark() *Commit {
+// Suspect returns the newest seen commit for which [MayOverwrite] holds. It is nil if there is none.
+func (r *Record) Suspect() *Commit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bySpark
+	return r.suspect
 }
 
 func retentionOf(m *action.Metadata) string { return m.Configuration[property.FileRetention] }
@@ -168,15 +168,3 @@ func retentionOf(m *action.Metadata) string { return m.Configuration[property.Fi
 func IsVacuum(info *action.CommitInfo) bool {
 	return info != nil && strings.HasPrefix(info.Operation(), "VACUUM")
 }
-
-// MayOverwrite reports whether the writer of a commit may overwrite the commits of others. info may be nil.
-func MayOverwrite(info *action.CommitInfo) bool {
-	if info == nil {
-		return false
-	}
-	engine := info.EngineInfo()
-	return strings.HasPrefix(engine, "Apache-Spark/") || IsDatabricks(engine)
-}
-
-// IsDatabricks reports whether the engineInfo of a commit names Databricks.
-func IsDatabricks(engine string) bool { return strings.HasPrefix(engine, "Databricks-Runtime/") }

@@ -66,7 +66,7 @@ func (b Batches) unlessResent(ctx context.Context, actions []action.Action, refu
 	case errors.Is(err, conflict.ErrAlreadyCommitted):
 		return err
 	case err == nil, errors.Is(err, conflict.ErrConflict), errors.Is(err, conflict.ErrTransaction),
-		commitsize.Exceeded(err):
+		errors.Is(err, conflict.ErrSpark), commitsize.Exceeded(err):
 		return refusal
 	}
 	// Callers must not take the refusal for final, so it is only quoted.

@@ -19,7 +19,6 @@ import (
 const (
 	coldFiles   = 10_000
 	coldCommits = 50 // after the checkpoint
-	lookBack    = 64 // the commits in which a writer looks for Spark
 )
 
 // likeS3 is a connection to a bucket in which Spark may overwrite commits.
@@ -79,11 +78,11 @@ func TestColdCalls(t *testing.T) {
 			{"append a row", func(ctx context.Context, table *deltaskip.Table) error {
 				_, err := deltaskip.AppendRows(ctx, table, []order{{-1}})
 				return err
-			}, lookBack + 20, 7},
+			}, 20, 7},
 			{"upsert a row", func(ctx context.Context, table *deltaskip.Table) error {
 				_, err := deltaskip.UpsertRows(ctx, table, []order{{1}}, "id")
 				return err
-			}, lookBack + coldCommits + 30, 12},
+			}, coldCommits + 30, 12},
 		} {
 			time.Sleep(5 * time.Minute)
 			var requests atomic.Int64

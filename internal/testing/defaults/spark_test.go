@@ -3,6 +3,7 @@ package defaults
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,19 +18,29 @@ import (
 
 const (
 	spark      = "Apache-Spark/4.1.0 Delta-Lake/4.4.0"
+	databricks = "Databricks-Runtime/17.3"
+	kernel     = "Kernel-4.5.0/DeltaSink"
+	standalone = "flink-engine/1.16.1 Delta-Standalone/3.3.3"
 	trustSpark = "deltaskip.trustSpark"
 	day        = 24 * time.Hour
 )
+
+// overwriting are the names of the engines that may overwrite commits.
+var overwriting = []string{spark, databricks, kernel, standalone}
 
 func (w *world) version() int64 {
 	return must(deltalog.Open(w.files, deltalog.Options{}).Head(ctx)).Version
 }
 
-// commitAs writes an empty version in the name of an engine.
-func (w *world) commitAs(engine string) {
+// commitBy returns an empty commit in the name of an engine.
+func commitBy(engine string) []byte {
 	const info = `{"commitInfo":{"timestamp":%d,"operation":"WRITE","isBlindAppend":true,"engineInfo":%q}}` + "\n"
-	text := fmt.Appendf(nil, info, time.Now().UnixMilli(), engine)
-	if err := w.files.PutIfAbsent(ctx, deltalog.CommitName(w.version()+1), text); err != nil {
+	return fmt.Appendf(nil, info, time.Now().UnixMilli(), engine)
+}
+
+// commitAs writes such a commit as the next version.
+func (w *world) commitAs(engine string) {
+	if err := w.files.PutIfAbsent(ctx, deltalog.CommitName(w.version()+1), commitBy(engine)); err != nil {
 		panic(err)
 	}
 }
@@ -37,7 +48,7 @@ func (w *world) commitAs(engine string) {
 // A write fails exactly if Spark has committed lately, may overwrite commits in the store, and isn't trusted. Reads
 // always work, and so does the change that trusts Spark.
 func TestAWriteBesideSpark(t *testing.T) {
-	engines := rapid.SampledFrom([]string{spark, spark, "Databricks-Runtime/17.3", "delta-rs:py-1.8.0", "Trino"})
+	engines := rapid.SampledFrom(slices.Concat(overwriting, []string{"delta-rs:py-1.8.0", "Trino"}))
 	rapid.Check(t, func(t *rapid.T) {
 		w, route := drawWorld(t), drawRoute(t)
 		w.overwritten = w.overwritten || rapid.Bool().Draw(t, "like S3, more often")
@@ -62,7 +73,7 @@ func TestAWriteBesideSpark(t *testing.T) {
 			}
 			defer writer.close()
 
-			overwrites := engine == spark || strings.HasPrefix(engine, "Databricks")
+			overwrites := slices.Contains(overwriting, engine)
 			refused := w.overwritten && overwrites && age < 8*day
 			version := w.version()
 			err := writer.write(3, noWork)

@@ -196,6 +196,11 @@ func (l *load) open(ctx context.Context) (err error) {
 		return l.table.Explain(err)
 	}
 	l.out.Version = l.table.Head().Version
+	if l.DryRun {
+		if err := l.table.CheckCommit(ctx); err != nil {
+			return l.table.Explain(err)
+		}
+	}
 	return l.agrees(merged(l.declared, l.columns.Fields()))
 }
 
