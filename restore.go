@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/store/presence"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -221,11 +222,18 @@ func (r *restoration) removedSince(ctx context.Context, now *deltalog.Snapshot, 
 	return time.Time{}, nil
 }
 
+// filesAtOnce is how many requests a restore makes at once to find its files.
+const filesAtOnce = 32
+
 // checkFiles checks that the store has the data files and deletion vectors of some adds.
 func (r *restoration) checkFiles(ctx context.Context, adds []*Add) error {
 	adds = slices.DeleteFunc(adds, func(a *Add) bool { return r.found[a.Key()] })
+	adds, err := r.withoutListed(ctx, adds)
+	if err != nil {
+		return err
+	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(32)
+	g.SetLimit(filesAtOnce)
 	for _, a := range adds {
 		g.Go(func() error {
 			_, closeFile, err := r.t.state.Uncached().Open(ctx, a)
@@ -240,6 +248,31 @@ func (r *restoration) checkFiles(ctx context.Context, adds []*Add) error {
 		r.found[a.Key()] = true // after an error there is no other attempt
 	}
 	return g.Wait()
+}
+
+// withoutListed records the adds whose files a listing shows, and returns the others. An add with a deletion vector is
+// always among those, because its vector has to be read.
+func (r *restoration) withoutListed(ctx context.Context, adds []*Add) ([]*Add, error) {
+	names := map[*Add]string{}
+	for _, a := range adds {
+		name, outside := action.FileName(a.Path)
+		if outside == nil && a.DeletionVector == nil {
+			names[a] = name
+		}
+	}
+	listed, err := presence.Listed(ctx, r.t.log.Guarded(), slices.Collect(maps.Values(names)), filesAtOnce)
+	if err != nil {
+		return nil, err
+	}
+	var others []*Add
+	for _, a := range adds {
+		if _, isListed := listed[names[a]]; isListed {
+			r.found[a.Key()] = true
+		} else {
+			others = append(others, a)
+		}
+	}
+	return others, nil
 }
 
 // describe returns the commitInfo that Spark writes.

@@ -43,16 +43,27 @@ type search struct {
 
 // Dates returns the modification time of each file that exists. It makes up to concurrency requests at once.
 func Dates(ctx context.Context, store logstore.Store, names []string, concurrency int) (map[string]time.Time, error) {
-	s := &search{store: store, concurrency: concurrency, dates: make(map[string]time.Time, len(names))}
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > concurrency { // otherwise opening them takes one round trip
-		s.walk(ctx, names)
-		if err := s.listFolders(ctx, s.unseen(names)); err != nil {
-			return nil, err
-		}
+	names = sortedSet(names)
+	dates, err := Listed(ctx, store, names, concurrency)
+	if err != nil {
+		return nil, err
 	}
-	return s.dates, each(ctx, s.unseen(names), concurrency, s.open)
+	s := &search{store: store, dates: dates}
+	return dates, each(ctx, s.unseen(names), concurrency, s.open)
 }
+
+// Listed is like [Dates], but opens no file. So a file that it leaves out may exist all the same.
+func Listed(ctx context.Context, store logstore.Store, names []string, concurrency int) (map[string]time.Time, error) {
+	names = sortedSet(names)
+	s := &search{store: store, concurrency: concurrency, dates: make(map[string]time.Time, len(names))}
+	if len(names) <= concurrency { // opening them takes one round trip
+		return s.dates, nil
+	}
+	s.walk(ctx, names)
+	return s.dates, s.listFolders(ctx, s.unseen(names))
+}
+
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // unseen returns the names that have not been found. No request may be running.
 func (s *search) unseen(names []string) []string {
