@@ -199,9 +199,10 @@ func checkKept(ctx context.Context, s *deltalog.Snapshot, o CheckpointOptions, f
 	}
 	const remedy = "repeat Trino's delete with deltaskip or Spark. After an OPTIMIZE, look for doubled rows instead"
 	if o.Automatic {
-		return fmt.Errorf("%s, as Trino before 484 does, and a checkpoint would bring its rows back for good: %w. "+
-			"Let Trino write a checkpoint. Or run `deltaskip checkpoint`, and then %s",
-			kept, logstore.ErrNotWritten, remedy)
+		held := fmt.Errorf("%s, as Trino before 484 does, and a checkpoint would bring its rows back for good: %w",
+			kept, logstore.ErrNotWritten)
+		// Like a refusal by the store, this lasts until a person acts. So an open table doesn't report it each time.
+		return refusal.Advise(held, "let Trino write a checkpoint. Or run `deltaskip checkpoint`, and then "+remedy)
 	}
 	found.Warning = fmt.Errorf("%s, so the table keeps that file: %s", kept, remedy)
 	return nil

@@ -2,6 +2,7 @@ package removes
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,26 @@ func TestNoAutomaticCheckpointKeepsAMissedFile(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestATableDoesNotReportEachHeldCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tb := newTable(t, true)
+		tb.missFile("DELETE")
+		var reports atomic.Int64
+		o := deltaskip.Options{OnError: func(error) { reports.Add(1) }}
+		opened := must(deltaskip.Open(t.Context(), tb.store, o))
+		defer opened.Close()
+		for i, hours := range []time.Duration{1, 1, 6, 1} {
+			txn := must(opened.Begin(t.Context()))
+			txn.Actions = []action.Action{tb.newFile("")}
+			must(opened.Commit(t.Context(), txn))
+			time.Sleep(hours * time.Hour)
+			if want := []int64{1, 1, 1, 2}[i]; reports.Load() != want {
+				t.Errorf("%d reports after commit %d, want %d", reports.Load(), i, want)
+			}
+		}
+	})
 }
 
 func TestARequestedCheckpointKeepsAMissedFileAndWarns(t *testing.T) {
