@@ -11,6 +11,7 @@ import (
 
 // Begin returns a transaction on the newest version that the table knows. Add the files that your program has written
 // to its Actions, and call [Table.Commit]. A transaction that reads the table begins with [Table.BeginWhere].
+// If one from Begin declares reads, blind appends conflict with it even at WriteSerializable: its version may be old.
 func (t *Table) Begin(ctx context.Context) (_ *Transaction, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)

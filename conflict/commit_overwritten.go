@@ -38,8 +38,7 @@ func (e *OverwrittenError) Error() string {
 	text := fmt.Sprintf(
 		"version %d was overwritten: it was committed as transaction %s (%s), and is now %s: the changes "+
 			"of that transaction are lost, apply them again; "+
-			"writers that don't use conditional writes, such as Delta on Spark before 4.5, must not "+
-			"share a table "+
+			"writers that don't use conditional writes, such as Delta on Spark before 4.5, must not share a table "+
 			"on S3 or in a local directory", e.Version, e.TxnID, e.Operation, e.Winner)
 	if e.Table != "" {
 		text += " (table " + e.Table + ")"

@@ -68,7 +68,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 		return nil, c.confirmRefusal(ctx, txn, before, err)
 	}
 	t.listDrafts()
-	if t.blind {
+	if t.blind && t.read.adds.len() > 0 { // programs validate an empty transaction before any kind of work
 		c.hasAppended.Store(true)
 	}
 	if txn.readsPastAppends() {

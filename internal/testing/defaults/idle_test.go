@@ -151,6 +151,19 @@ func TestBeginMissesNoAcknowledgedAppend(t *testing.T) {
 	}
 }
 
+func TestAnEmptyValidationDoesNotCountAsAnAppend(t *testing.T) {
+	w := &world{files: &storetest.Mem{}, properties: map[string]string{"delta.isolationLevel": "WriteSerializable"}}
+	w.create()
+	c := must(conflict.NewCommitter(ctx, deltalog.Open(w.files, deltalog.Options{}), conflict.CommitOptions{}))
+	defer c.Close()
+	if err := c.Validate(ctx, must(c.Begin(ctx))); err != nil {
+		t.Fatal(err)
+	}
+	if err := deleteID(c, 5, nil, func() { w.append(5) }); err != nil {
+		t.Errorf("an append after Begin: %v", err)
+	}
+}
+
 func TestATableDoesNotReadPastAppendsAfterBegin(t *testing.T) {
 	w := &world{files: &storetest.Mem{}, properties: map[string]string{"delta.isolationLevel": "WriteSerializable"}}
 	w.create()
