@@ -158,6 +158,10 @@ func TestRowsNeedOneMeaning(t *testing.T) {
 			}
 		}
 	}
+	_, advice, _ := deltaskip(t, "read", table, "--where", "(ts#3 = 2024-01-01 00:00:00)")
+	if !strings.Contains(advice, "without the ids") || !strings.Contains(advice, "--zone NAME") {
+		t.Errorf("without a zone: %s", advice)
+	}
 	_, stderr, code := deltaskip(t,
 		"delete", table, "--yes", "--where", "(ts#3 = 2024-01-01 00:00:00)", "--zone", "America/New_York")
 	if left, _, _ := deltaskip(t, "read", table, "--columns", "id", "--format", "csv"); left != "id\n1\n" {

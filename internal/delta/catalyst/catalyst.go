@@ -53,13 +53,16 @@ func Exact(printed []string, table *schema.Table, env predicate.Env) (predicate.
 		return nil, errors.New("the condition seems to have a column of another table: write it as SQL, " +
 			"without the ids and with quotes around strings, such as site = 'a'")
 	}
-	example := "site IN ('a', 'b')"
+	refusal := fmt.Sprintf("%.200s may have several meanings, because Spark prints constants without their quotes, "+
+		"types and zones: write it as SQL, without the ids", r.Doubts[0])
 	if r.NeedsZone {
-		example = "ts < TIMESTAMP '2026-01-31 12:00:00+01:00', or name the time zone in which Spark printed it"
+		return nil, fmt.Errorf("%s, such as ts < TIMESTAMP '2026-01-31 12:00:00+01:00', or %w", refusal, ErrNeedsZone)
 	}
-	return nil, fmt.Errorf("%.200s may have several meanings, because Spark prints constants without their quotes, "+
-		"types and zones: write it as SQL, such as %s", r.Doubts[0], example)
+	return nil, fmt.Errorf("%s, such as site IN ('a', 'b')", refusal)
 }
+
+// ErrNeedsZone matches an error of [Exact] about a text that depends on the unknown zone. It ends the message.
+var ErrNeedsZone = errors.New("name the time zone in which Spark printed it")
 
 // namesColumn reports whether a text has a column of the table with an id.
 func namesColumn(text string, table *schema.Table) bool {

@@ -111,6 +111,19 @@ func TestOneMeaning(t *testing.T) {
 	}
 }
 
+func TestIDsInQuotesDontCount(t *testing.T) {
+	for text, want := range map[string]bool{
+		"note = 'bug #12' AND":                false,
+		`note IN ('it\'s #1','id#2')`:         false,
+		"s#1 = 'a'":                           true,
+		"((O'Brien = s#1) OR (s#1 = O'Neil))": true,
+	} {
+		if Printed(text) != want {
+			t.Errorf("%s: want %t", text, want)
+		}
+	}
+}
+
 // Invariant 1.
 func TestSeveralMeanings(t *testing.T) {
 	table := testTable(t)
@@ -118,6 +131,11 @@ func TestSeveralMeanings(t *testing.T) {
 	env := inZone(t, "America/New_York")
 	for text, want := range map[string]string{
 		"s#1 IN (a,b)": "s IN ('a', 'b') OR startswith(s, 'a,') AND contains(',a,b,', concat(',', s, ','))",
+
+		"NOT (ts#1 < 2024-11-03 01:30:00)": "NOT (ts < " + early + " AND ts < " + late + ")",
+		"s#1 IN ()":                        "s = ''",
+		"NOT s#1 IN ()":                    "true",
+		"(bin#1 = cast(0x61 as binary))":   "true",
 
 		"NOT s#1 IN (a,b)":                                             "true",
 		"(NOT s#1 INSET a, b AND (n#2 = 1))":                           "n = 1",
@@ -133,7 +151,6 @@ func TestSeveralMeanings(t *testing.T) {
 		"n#1 INSET 1, 2, ... 3 more fields":                            "true",
 		"NOT n#1 IN (1,2,... 3 more fields)":                           "n NOT IN (1, 2)",
 		"(ts#1 = 2024-11-03 01:30:00)":                                 "ts = " + early + " OR ts = " + late,
-		"NOT (ts#1 < 2024-11-03 01:30:00)":                             "NOT (ts < " + early + " AND ts < " + late + ")",
 		"NOT ts#1 IN (2024-11-03 01:30:00)":                            "true",
 		"(ts#1 = 2024-03-10 02:30:00)":                                 "true", // this zone has no such time
 		"(day#1 = 19723)":                                              "true",
@@ -158,7 +175,8 @@ func TestSeveralMeanings(t *testing.T) {
 		if got := bound(t, r.sql(), table, env).Root; got.String() != bound(t, want, table, env).Root.String() {
 			t.Errorf("%s was read as %s, want %s", text, got, want)
 		}
-		if e, err := Exact([]string{text}, table, env); err == nil || !strings.Contains(err.Error(), "write it as SQL") {
+		e, err := Exact([]string{text}, table, env)
+		if err == nil || !strings.Contains(err.Error(), "write it as SQL") {
 			t.Errorf("%s counts as exactly %v: %v", text, e, err)
 		}
 	}
@@ -197,7 +215,8 @@ func TestAnyStrings(t *testing.T) {
 		t.Fatal(err)
 	}
 	words := rapid.SampledFrom([]string{
-		"a", "b", "(", ")", ",", ", ", " ", " AND ", " OR ", "NOT ", " = ", " IN (", " LIKE ", "true", "null", "'", "#1",
+		"a", "b", "(", ")", ",", ", ", " ", " AND ", " OR ", "NOT ", " = ", " IN (", " LIKE ",
+		"true", "null", "'", "#1",
 	})
 	texts := rapid.Map(rapid.SliceOfN(words, 0, 3), func(list []string) string { return strings.Join(list, "") })
 	rapid.Check(t, func(t *rapid.T) {
@@ -289,6 +308,7 @@ func TestLongTexts(t *testing.T) {
 		{strings.Repeat("NOT ", n) + "flag#1", false},
 		{strings.Repeat("f(a, ", n) + "s#1" + strings.Repeat(", b)", n), false},
 		{"s#1" + strings.Repeat(" IN (a) LIKE b", n), false},
+		{"n#1 = " + strings.Repeat(`\' n#1 `, 20*n), false},
 	} {
 		if _, err := Exact([]string{tt.text}, table, predicate.Env{}); (err == nil) != tt.isExact {
 			t.Errorf("%.40s: %v", tt.text, err)

@@ -114,7 +114,7 @@ func (r *reader) castConstant(text string) (c constant) {
 	}
 	operand := m[1]
 	to, err := schema.ParseType(m[2])
-	if err != nil || to.Kind == schema.String {
+	if err != nil || to.Kind == schema.String || to.Kind == schema.Binary { // 0x61 may be a string of four bytes
 		return constant{}
 	}
 	if to.Kind == schema.Timestamp && spellings[schema.Date].MatchString(operand) {

@@ -11,8 +11,9 @@ import (
 // unenclosed matches a text that begins with a comparison without parentheses. Spark prints none.
 var unenclosed = regexp.MustCompile(`^\w+#\d+L? *[<>=!]`)
 
-// stringOrColumn matches a quoted string, or a column with its id.
-var stringOrColumn = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|\w+#\d+L?`)
+// stringOrColumn matches a quoted string, or a column with its id. A string without a closing quote matches, too.
+// Otherwise each search would read the rest of the text again.
+var stringOrColumn = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'?|\w+#\d+L?`)
 
 // edited reads SQL in which a person has left the ids, such as site#438 = 'berlin'. It returns nil for other texts, and
 // for those that may still have a constant as Spark prints it, or a column of another table.

@@ -73,6 +73,8 @@ func stringList(x value, list, separator string) cover {
 	switch {
 	case cut.MatchString(list), doubtfulMember.MatchString(list):
 		return anything
+	case list == "": // it has the empty string, or no member
+		return cover{wide: predicate.OneOf(x.Expr, predicate.Lit("")), narrow: never}
 	case len(pieces) == 1:
 		var meanings []predicate.Expr
 		for _, v := range stringConstant(list).values {

@@ -13,8 +13,14 @@ import (
 // expressionID follows the name of each column.
 var expressionID = regexp.MustCompile(`#\d+L?`)
 
-// Printed reports whether a text has the id that Spark prints behind a column, as in site#438.
-func Printed(text string) bool { return expressionID.MatchString(text) }
+// sqlString matches a string of SQL. An apostrophe in a word begins none.
+var sqlString = regexp.MustCompile(`(?s)\B'(?:[^'\\]|\\.)*'`)
+
+// Printed reports whether a text has the id that Spark prints behind a column, as in site#438. An id in quotes, as in
+// note = 'bug #12', doesn't count.
+func Printed(text string) bool {
+	return strings.Contains(text, "#") && expressionID.MatchString(sqlString.ReplaceAllString(text, "''"))
+}
 
 type form uint8
 

@@ -25,6 +25,7 @@ type Condition struct {
 	Alias     string         // by which the predicate refers to the table
 	Whole     bool           // the statement reads the whole table
 	Widened   bool           // Expr may match more rows than were read: see [ParseRead]
+	Doubtful  bool           // Spark has printed it, and a part has several meanings or can't be read
 	Filter    predicate.Expr // as in [statement]; nil if there is none
 	// Assumption says how [ParseRead] took a text that has several meanings. It is empty for all others.
 	Assumption string
@@ -60,7 +61,10 @@ type conditionParser struct {
 
 func exactPrinted(conjuncts []string, table *schema.Table, env predicate.Env) (*Condition, error) {
 	e, err := catalyst.Exact(conjuncts, table, env)
-	if err != nil {
+	switch {
+	case errors.Is(err, catalyst.ErrNeedsZone):
+		return nil, fmt.Errorf("%w, with --zone NAME", err)
+	case err != nil:
 		return nil, err
 	}
 	return &Condition{Text: e.String(), Expr: e}, nil
