@@ -214,6 +214,8 @@ func TestALaterAttemptOfTheJobIsNoWinner(t *testing.T) {
 		{`["(site#7 = b)"]`, "DELETE FROM events e WHERE e.site = 'b'", "lost to version 2"},
 		{`["(site#7 = b)","(id#1L < 5)"]`, "id < 5 AND site = 'b'", "lost to version 2"},
 		{`["(site#7 = b)"]`, "site = 'b' AND id < 5", "just before the newest commit"},
+		{`["(site#7 = b)","NOT site#7 IN (c,d)"]`, "site = 'b'", "just before the newest commit"},
+		{`["(site#7 = b)"]`, "((site#1 = b) AND NOT site#1 IN (c,d))", "just before the newest commit"},
 		{`["(id#7L < 5)"]`, "site = 'b'", "just before the newest commit"},
 	} {
 		table := raceTable(t, again(tt.logged))

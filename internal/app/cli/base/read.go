@@ -65,7 +65,7 @@ func coverPrinted(printed []string, table *schema.Table, env predicate.Env) (*Co
 		conjuncts = append(conjuncts, predicate.EqNullSafe(predicate.Col(key), ofSource(key, table, env)))
 	}
 	e := predicate.AllOf(append(conjuncts, r.Conjuncts...)...)
-	c := &Condition{Text: e.String(), Expr: e, Assumption: printedAssumption(r)}
+	c := &Condition{Text: e.String(), Expr: e, Doubtful: len(r.Doubts) > 0, Assumption: printedAssumption(r)}
 	c.Widened = r.Merge || c.Assumption != ""
 	if r.Merge {
 		c.Operation = "MERGE"

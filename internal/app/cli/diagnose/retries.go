@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/history"
+	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -32,18 +33,19 @@ func (f *checkFlags) skipRetries(
 	return ctx.Err()
 }
 
-// isAttempt reports whether a commit has the job's own condition.
+// isAttempt reports whether a commit has the job's own condition. A printed part with several meanings may be all that
+// tells two conditions apart, so the commit then counts as another job's.
 func (f *checkFlags) isAttempt(commit *deltalog.Commit, table *schema.Table, env predicate.Env) bool {
 	var own []string
 	for _, sql := range f.wheres.sql {
 		c, err := base.ParseRead(sql, table, env)
-		if err != nil {
-			return false // the check reports the error
+		if err != nil || c.Doubtful { // the check reports the error
+			return false
 		}
 		own = append(own, comparisons(c.Expr, table, c.Env(env))...)
 	}
 	reads, err := history.EstimateReads(commit, table, env)
-	if len(own) == 0 || err != nil || reads.Source != history.Predicate {
+	if len(own) == 0 || err != nil || reads.Source != history.Predicate || catalyst.Printed(reads.Note) {
 		return false
 	}
 	e, err := predicate.Parse(reads.Predicate, predicate.ParseOptions{})
