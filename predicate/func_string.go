@@ -140,7 +140,8 @@ var stringFunctions = []Function{
 			return "'" + strings.ReplaceAll(s, "'", `\'`) + "'", nil
 		})},
 
-	{Name: "instr", NullIn: true, resolve: signature(toInteger, 2, aString, aString, anInteger, anInteger), Eval: instr},
+	{Name: "instr", NullIn: true, resolve: signature(toInteger, 2, aString, aString, anInteger, anInteger),
+		Eval: instr},
 	{Name: "locate", resolve: signature(toInteger, 1, aString, aString, anInteger), lazy: lazyLocate,
 		Eval: pure(locate)},
 	{Name: "startswith", NullIn: true, resolve: twoTexts, Eval: pure(func(a []Value) Value {

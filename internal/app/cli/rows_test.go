@@ -111,7 +111,8 @@ func TestSituationsOfRows(t *testing.T) {
 			}
 			says(t, exitDone, append(check, "--mode", "exact", "--removed-rows"))
 		}
-		out, _, code := deltaskip(t, "check", table, "--where", "id = 10", "--mode", "exact", "--removed-rows", "--json")
+		out, _, code := deltaskip(t,
+			"check", table, "--where", "id = 10", "--mode", "exact", "--removed-rows", "--json")
 		if code != exitConflict || strings.Contains(out, "--removed-rows") {
 			t.Errorf("the winner deleted the row that was read: exit %d: %s", code, out)
 		}
