@@ -163,23 +163,25 @@ type backSearch struct {
 	detector *sparkDetector
 	safe     safeRange
 	end      int64 // earlier versions have been searched before, or don't exist
-	floor    int64 // of the earlier versions, at most one is read
+	floor    int64 // earlier commits are read only where a stated run begins
 	skipped  bool  // the range begins with a stated run, so the commit before it may be a sighting
 	blocked  bool  // the commit before the range may overwrite, or is cleaned up
 }
 
 func (b *backSearch) run(ctx context.Context) error {
-	reads := int64(firstReads)
+	width := int64(firstReads)
 	for !b.isDone() && b.safe.first > b.floor {
-		if err := b.readDownTo(ctx, max(b.safe.first-reads, b.floor, b.end)); err != nil {
+		if err := b.readDownTo(ctx, max(b.safe.first-width, b.floor, b.end)); err != nil {
 			return err
 		}
-		reads = lookBack
+		width = lookBack
 	}
-	if b.isDone() || !b.skipped {
-		return nil
+	for reads := 0; !b.isDone() && b.skipped && reads < lookBack; reads++ {
+		if err := b.readDownTo(ctx, b.safe.first-1); err != nil {
+			return err
+		}
 	}
-	return b.readDownTo(ctx, b.safe.first-1)
+	return nil
 }
 
 func (b *backSearch) isDone() bool { return b.blocked || b.safe.first <= b.end }

@@ -64,10 +64,27 @@ func (l *Log) confirmedHead(ctx context.Context, seg *segment) (*Head, error) {
 	if err := errors.Join(err, reading.Wait()); err != nil {
 		return nil, err
 	}
+	h.safe = h.safe.Without(seg.newestRewritten(), h.Version)
 	if readsOwn {
 		return h, compareTxnID(h.TxnID, info)
 	}
 	return h, nil
+}
+
+// newestRewritten returns the newest version up to the shortcut's whose commit is younger than the next commit, or than
+// its checksum file. Later files may describe the commit that it has replaced. The result is -1 if there is none.
+func (seg *segment) newestRewritten() int64 {
+	newest := int64(-1)
+	if pair := seg.shortcut.reversed; pair != nil {
+		newest = min(pair.commit.Version, seg.shortcut.checksum.Version)
+	}
+	commits := between(seg.commits, 0, seg.shortcut.checksum.Version+1)
+	for i := 1; i < len(commits); i++ {
+		if commits[i-1].Entry.ModTime.After(commits[i].Entry.ModTime) {
+			newest = max(newest, commits[i-1].Version)
+		}
+	}
+	return newest
 }
 
 func (l *Log) comparePair(ctx context.Context, p *checksumPair) error {

@@ -54,8 +54,8 @@ const SafeKey = "deltaskip.safeVersions"
 // nothing about the version before them, so a search that skips the run goes on there. The zero value has no versions.
 type SafeRun struct {
 	length int64
-	// bounded means that this process has read the commit before the run, and that it may overwrite. The run in a later
-	// commit can't extend this one then: its writer may have seen the commit that was overwritten.
+	// bounded means that this process suspects the commit before the run. The run in a later commit can't extend this
+	// one then: its writer may have seen the commit that was overwritten.
 	bounded bool
 }
 
@@ -76,6 +76,14 @@ func (r SafeRun) After(version int64, info *action.CommitInfo, entry logstore.En
 		return r
 	}
 	return stated // even a shorter one, whose writer may have noticed an overwritten commit
+}
+
+// Without returns the part of a run that follows a version whose commit may have been overwritten.
+func (r SafeRun) Without(version, last int64) SafeRun {
+	if version < r.First(last) || version > last {
+		return r
+	}
+	return SafeRun{length: last - version, bounded: true}
 }
 
 // FormatSafeRun returns the value of [SafeKey] for some versions.

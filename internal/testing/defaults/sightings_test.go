@@ -149,6 +149,30 @@ func TestAnOverwrittenCommitIsPassedOn(t *testing.T) {
 	})
 }
 
+// The victim has ended before the overwrite, so only the times in the listing show it.
+func TestAnOverwrittenCommitCountsAfterItsWriterHasEnded(t *testing.T) {
+	for _, earlier := range []int{0, 110} { // only a young table has a checksum file for each version
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{files: &storetest.Mem{}, overwritten: true}
+			w.create(idsFrom(1, earlier)...)
+			victim := must(deltaskip.Open(ctx, w.connect(), quiet))
+			must(victim.Append(ctx, rowOf(1)))
+			lost := must(victim.Append(ctx, rowOf(2))).Version
+			must(victim.Append(ctx, rowOf(3)))
+			victim.Close()
+			time.Sleep(2 * time.Second)
+			if err := w.files.Put(ctx, deltalog.CommitName(lost), commitBy(spark)); err != nil {
+				t.Fatal(err)
+			}
+			writer := routes["Append"](w.connect())
+			defer writer.close()
+			if err := writer.write(4, noWork); !errors.Is(err, conflict.ErrSpark) {
+				t.Errorf("after %d commits: %v", earlier, err)
+			}
+		})
+	}
+}
+
 // A transaction of the dropped table has a longer run of safe versions than the new table has versions.
 func TestAnOldTransactionHidesNoSightingInANewTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
