@@ -11,18 +11,6 @@ import (
 // the call, so the versions that it knew at the beginning don't tell. The order of its own requests decides where it
 // can. Otherwise the clocks of the store and of the commit's writer decide, if they agree.
 
-// An Arrival is the beginning of a call. An open table passes it to [GroupCommitter.UnlessOvertaken]. Programs don't
-// use it.
-type Arrival struct {
-	at     time.Time
-	known  *deltalog.Head // the newest version that was known; may be nil
-	seen   time.Time      // no later version existed at this time; zero if unknown
-	polled *polledEnd     // of the first poll that began during the call; may be nil
-}
-
-// A polledEnd has the newest version that was known after a poll of the log. It is nil until that poll has succeeded.
-type polledEnd struct{ atomic.Pointer[deltalog.Head] }
-
 // arrivals has what a committer knows about the order of its calls, polls and commits.
 type arrivals struct {
 	nextPoll atomic.Pointer[polledEnd]

@@ -149,8 +149,8 @@ var bugsOfGroups = []bug{
 		old: "TxnID: g.idOf(m), Offer:", new: "TxnID: g.id, Offer:",
 	},
 	{
-		name: "group: the transaction of a caller that has left stays in the version", file: "conflict/commit_fold.go",
-		old: "for v != nil && len(v.members) > len(g.members) {", new: "for false {",
+		name: "group: the transaction of a caller that has left stays in the version", file: "conflict/commit_loop.go",
+		old: "if !g.tellCallers() {", new: "if !g.tellCallers() && false {",
 		test: "TestTheMarksOfACallerWhoLeftAreNotWritten",
 	},
 	{
