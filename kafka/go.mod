@@ -7,8 +7,8 @@ require (
 	github.com/apache/arrow-go/v18 v18.9.0
 	github.com/aws/aws-sdk-go-v2 v1.51.1
 	github.com/aws/aws-sdk-go-v2/config v1.34.2
-	github.com/deltaskip/deltaskip v0.0.0-20270109201514-5f402b0e4ec6
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20270109201514-5f402b0e4ec6
+	github.com/deltaskip/deltaskip v0.0.0-20270110001302-fb4b528cb7a6
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110001302-fb4b528cb7a6
 	github.com/google/uuid v1.6.0
 	github.com/spf13/pflag v1.1.0
 	github.com/tidwall/gjson v1.22.4
