@@ -15,8 +15,8 @@ var unenclosed = regexp.MustCompile(`^\w+#\d+L? *[<>=!]`)
 // Otherwise each search would read the rest of the text again.
 var stringOrColumn = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'?|\w+#\d+L?`)
 
-// edited reads SQL in which a person has left the ids, such as site#438 = 'berlin'. It returns nil for other texts, and
-// for those that may still have a constant as Spark prints it, or a column of another table.
+// edited reads SQL in which a person has left the ids, such as site#438 = 'berlin'. It returns nil for other texts. It
+// also returns nil if a constant may still have Spark's printed form, or if a column belongs to another table.
 func edited(text string, table *schema.Table) predicate.Expr {
 	if !unenclosed.MatchString(text) {
 		return nil

@@ -108,11 +108,6 @@ func (r *Record) Misses(since time.Time, version int64) bool {
 	return ok && g.reaches(since)
 }
 
-// Unseen returns a source of the unseen versions from last down to first.
-func (r *Record) Unseen(first, last int64) func(context.Context) iter.Seq2[int64, error] {
-	return r.unseenWhile(last, func(g gap) bool { return g.last >= first })
-}
-
 // unseenWhile returns a source of the unseen versions from a given one down, for as long as their gaps are wanted.
 func (r *Record) unseenWhile(version int64, wanted func(gap) bool) func(context.Context) iter.Seq2[int64, error] {
 	return func(context.Context) iter.Seq2[int64, error] {
