@@ -99,7 +99,7 @@ func (s *sparkDetector) searchAhead(ctx context.Context, newest *deltalog.Head, 
 	_ = s.search(ctx, safeUpTo(newest, in)) // after an error, the write searches again
 }
 
-// search examines the commits before a range, down to those that the last search began with.
+// search examines the commits before a range. It stops at the versions that an earlier search has covered.
 func (s *sparkDetector) search(ctx context.Context, safe safeRange) error {
 	if err := s.searching.Acquire(ctx, 1); err != nil {
 		return err

@@ -80,7 +80,7 @@ func (w *world) afterChecksum() int64 {
 	}
 }
 
-// ownCommits make one commit each, or none if there is nothing to do. id is new.
+// Each function of ownCommits makes at most one commit. The caller passes an id that the table lacks.
 var ownCommits = map[string]func(t *deltaskip.Table, id int64){
 	"append":     func(t *deltaskip.Table, id int64) { must(t.Append(ctx, rowOf(id))) },
 	"upsert":     func(t *deltaskip.Table, id int64) { must(t.Upsert(ctx, rowOf(id-1), "id")) },

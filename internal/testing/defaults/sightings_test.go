@@ -89,8 +89,8 @@ func (s *sightings) commitOwn(t *rapid.T, commits int) {
 	}
 }
 
-// Whoever has committed since, a writer finds an unsafe one exactly if there is one. The only exception is a sighting
-// that no writer of this release could have passed on, because too many commits of others follow it.
+// A writer refuses exactly if the log has a recent unsafe commit, whatever was committed after it. The exception is an
+// unsafe commit that is 64 or more versions back, and is followed by a commit without a stated run.
 func TestNoCommitHidesASighting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rapid.SyncTest(t, func(t *rapid.T) {
