@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -56,7 +57,7 @@ func TestReadback(t *testing.T) {
 	}
 	for _, dir := range dirs {
 		for i, root := range tables(t, dir) {
-			if testing.Short() && i%20 != 0 {
+			if !allcases.Includes(20, i) {
 				continue
 			}
 			for _, o := range []checkpoint.WriteOptions{

@@ -35,7 +35,7 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 		// Only chunks of several pages are streamed.
 		"small pages of structs in sidecars": {Stats: checkpoint.StatsAsStruct, V2: true, SidecarRows: 1000},
 	} {
-		if testing.Short() && name != "sidecars" && name != "small pages" {
+		if !allcases.Wanted() && name != "sidecars" && name != "small pages" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
 				"id < 500", "s >= '02500'", "d > 200 AND p < 90", "ts IS NULL",
 				"q < TIMESTAMP'2024-01-05 00:00:00'", "id = 12345",
 			}
-			if testing.Short() {
+			if !allcases.Wanted() {
 				questions = questions[2:3] // it has a partition column and another one
 			}
 			want := map[string][]string{}
@@ -205,7 +205,7 @@ func TestRoundTrips(t *testing.T) {
 
 // A piece of one large page must not request the pages of the next pieces.
 func TestLargePagesAreRequestedOnce(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	defer checkpoint.ReadInSmallPieces(1 << 10)()
 	adds := testAdds(rand.New(rand.NewPCG(3, 4)), 60_000)
 	_, table, near := written(t, memory.DefaultAllocator, adds,

@@ -262,10 +262,7 @@ func randomPredicate(rnd *rand.Rand, n int) string {
 func TestPruningChangesNothing(t *testing.T) {
 	mem := arrowtest.Allocator(t)
 	pruned, rowsPruned := int64(0), int64(0)
-	seeds := uint64(5)
-	if allcases.Wanted() {
-		seeds = 20
-	}
+	seeds := allcases.Share[uint64](5, 20)
 	for seed := range seeds {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		adds := testAdds(rnd, 1+rnd.IntN(200))
@@ -487,7 +484,7 @@ func TestStopping(t *testing.T) {
 	layout := layoutOfTable(table)
 	before := runtime.NumGoroutine()
 	for stop := range 60 {
-		if testing.Short() && stop%9 > 1 {
+		if !allcases.Wanted() && stop%9 > 1 {
 			continue
 		}
 		n := 0

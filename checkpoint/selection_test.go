@@ -367,7 +367,7 @@ func TestAPathOutsideTheTableIsNeverReturned(t *testing.T) {
 
 // Invariant 4.
 func TestARepeatedPathCannotFillTheMemory(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	const adds, pathBytes = 1000, 300 << 10
 	path := parquet.ByteArray(strings.Repeat("x", pathBytes))
 	optional := parquet.Repetitions.Optional
@@ -435,7 +435,7 @@ func TestOnlyDeliveredAddsAreReadAgain(t *testing.T) {
 
 // Invariant 3. A request may span a gap between two pages, so the texts are several times as large as such a gap.
 func TestAnOddAddCostsOnePage(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	const rows = 15_000
 	defer checkpoint.ReadInSmallPieces(1 << 30)()
 	p := compile(t, lateTable(t), "id < 20")
@@ -458,7 +458,7 @@ func TestAnOddAddCostsOnePage(t *testing.T) {
 
 // Only the gaps that a request spans may have been downloaded before.
 func TestWholeAddsDownloadNoPageTwice(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	defer checkpoint.ReadInSmallPieces(1 << 30)()
 	for name, u := range map[string]usedTable{
 		"both":   {kind: oneIn(500, noStats)},

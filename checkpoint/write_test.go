@@ -30,6 +30,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/internal/value/civil"
@@ -124,7 +125,7 @@ func TestRoundTrip(t *testing.T) {
 			forms := []checkpoint.StatsForm{checkpoint.StatsAsBoth, checkpoint.StatsAsStruct}
 			if i%7 == 0 {
 				forms = append(forms, checkpoint.StatsAsJSON) // the same as Both without the struct
-			} else if testing.Short() && name == "golden" { // the share of lost facts needs more than a few tables
+			} else if !allcases.Wanted() && name == "golden" { // the share of lost facts needs more than a few tables
 				continue
 			}
 			t.Run(name+"/"+rel, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
 	"github.com/deltaskip/deltaskip/deltalog"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -120,7 +119,9 @@ func TestLocalFolder(t *testing.T) {
 
 // The command supports the same URLs as Open.
 func TestCommandOpensURLs(t *testing.T) {
-	allcases.SkipIfShort(t)
+	if testing.Short() {
+		t.Skip("short tests don't link the command")
+	}
 	eachServer(t, func(t *testing.T, s *server) {
 		base := s.start(t)
 		folder := fmt.Sprintf("tables/%d/t", folders.Add(1))

@@ -48,7 +48,7 @@ func noise(r *rand.ChaCha8, firstID, rows int, sums map[int64]uint32) arrow.Reco
 // An append, an upsert, a compaction and a checkpoint each write a large file while one request in twenty fails. They
 // succeed, the table has the right rows, and no unfinished upload is left.
 func TestLargeFilesBehindFaults(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	rows := *fileMiB << 20 / rowBytes
 	eachVendor(t, func(t *testing.T, s *server) {
 		direct, folder := s.start(t), fmt.Sprintf("tables/%d/t", folders.Add(1))

@@ -213,7 +213,7 @@ func TestLargeFileOfAnotherWriter(t *testing.T) {
 
 // Invariant 3.
 func TestReadsOfABusyServerEnd(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	eachVendor(t, func(t *testing.T, s *server) {
 		var requests atomic.Int64
 		store := s.open(t, planned(t, s.start(t), func(*http.Request) fault {

@@ -38,10 +38,7 @@ func TestFencedShapes(t *testing.T) {
 		{side: fence.End, spare: overread},
 		{side: fence.End, spare: 0}, // the assembly must not run
 	}
-	stride := 7
-	if allcases.Wanted() {
-		stride = 1
-	}
+	stride := allcases.Share(7, 1)
 	room := fence.New(t, 2000)
 	for _, value := range values {
 		whole := strings.ReplaceAll(template, "$", value)

@@ -10,16 +10,14 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // TestWhatACommitterRemembersChangesNoCommit commits the same transaction by a committer that knows the log, and leaps
 // over commits that only add files, and by one that reads it. Both write the same, or both refuse with the same error.
 func TestWhatACommitterRemembersChangesNoCommit(t *testing.T) {
-	seeds := uint64(300)
-	if testing.Short() {
-		seeds = 60
-	}
+	seeds := allcases.Share[uint64](60, 300)
 	outcomes := map[string]int{}
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {

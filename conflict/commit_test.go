@@ -16,6 +16,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -467,10 +468,7 @@ func race64(
 // TestFaultyStores has committers race on stores that fail, delay requests, lose responses or perform writes late, at
 // random.
 func TestFaultyStores(t *testing.T) {
-	runs := 20
-	if testing.Short() {
-		runs = 5
-	}
+	runs := allcases.Share(5, 20)
 	for seed := range runs {
 		for name, open := range committers(t) {
 			t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {

@@ -69,10 +69,7 @@ func TestCommittersTakeTurns(t *testing.T) {
 		{committers: 32, way: time.Millisecond, lasting: 6 * time.Second},
 		{committers: 32, way: time.Millisecond, work: time.Second, lasting: 10 * time.Second},
 	} {
-		if !allcases.Wanted() && tt.committers > 8 { // simulating them takes a while
-			continue
-		}
-		if testing.Short() && tt.lasting == time.Minute {
+		if !allcases.Wanted() && (tt.committers > 8 || tt.lasting == time.Minute) { // simulating them takes a while
 			continue
 		}
 		t.Run(fmt.Sprintf("committers=%d/way=%s/work=%s", tt.committers, tt.way, tt.work), func(t *testing.T) {

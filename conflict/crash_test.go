@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/crash"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -141,7 +142,7 @@ func TestCommitForCrash(t *testing.T) {
 // transaction is in it once or not at all, and never in part. A later committer commits the rest, once.
 func TestCommittersThatAreKilled(t *testing.T) {
 	for name, k := range crashers {
-		if testing.Short() && name != "group" {
+		if !allcases.Wanted() && name != "group" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -157,7 +157,7 @@ func TestSelectFilesListsEachFileOnce(t *testing.T) {
 }
 
 func TestBatchTooLargeToRepeatCoversMore(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	mem := arrowtest.Allocator(t)
 	txn := readsOnly(t, "")
 	for sql, rows := range map[string]int{

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // A program keeps its committer, and says in one of these ways what the next transaction read.
@@ -79,10 +80,7 @@ func TestACommitterKeptForWeeks(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		appends := 300
-		if testing.Short() {
-			appends = 60
-		}
+		appends := allcases.Share(60, 300)
 		last, files, cleanedUp := int64(0), 0, 0
 		for i := range appends {
 			time.Sleep(time.Duration(r.Float64() * r.Float64() * float64(6*time.Hour)))
@@ -138,7 +136,7 @@ func TestACommitterKeptForWeeks(t *testing.T) {
 				t.Fatalf("append %d is of %d, after %d", i, *now, *before.Info.InCommitTimestamp())
 			}
 		}
-		if seen := way != "it begins a transaction again"; !testing.Short() && (cleanedUp > 0) != seen ||
+		if seen := way != "it begins a transaction again"; allcases.Wanted() && (cleanedUp > 0) != seen ||
 			cleanedUp > appends/10 {
 			t.Errorf("the table had to be read again %d times", cleanedUp)
 		}

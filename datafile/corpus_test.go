@@ -47,7 +47,7 @@ func TestStatisticsOfManyTables(t *testing.T) {
 					return fs.SkipDir
 				}
 			}
-			if tables++; !allcases.Wanted() && tables%10 != 0 {
+			if tables++; !allcases.Includes(10, tables) {
 				return fs.SkipDir
 			}
 			t.Run(corpus.Name(filepath.Dir(name)), func(t *testing.T) {

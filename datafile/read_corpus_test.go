@@ -50,7 +50,7 @@ func TestFilesOfTheCorporaAreRead(t *testing.T) {
 			if err != nil || !d.IsDir() || d.Name() != "_delta_log" {
 				return err
 			}
-			if tables++; allcases.Wanted() || tables%10 == 0 {
+			if tables++; allcases.Includes(10, tables) {
 				c.table(t, filepath.Dir(name))
 			}
 			return fs.SkipDir

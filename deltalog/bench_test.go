@@ -8,6 +8,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -113,9 +114,7 @@ func BenchmarkCommit(b *testing.B) {
 // TestReplayMemory checks the memory per key that doc.go promises. Invariant 6.
 func TestReplayMemory(t *testing.T) {
 	const n = 200_000
-	if testing.Short() {
-		t.Skip("makes many adds")
-	}
+	allcases.SkipUnlessWanted(t)
 	var lines []string
 	for i := range n {
 		lines = append(lines,

@@ -31,6 +31,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -458,10 +459,7 @@ func (o outcomes) add(kind string, i int) {
 // panic, or allocate more than the limits allow.
 func TestDamagedLogs(t *testing.T) {
 	logs := corpus.Glob(t, "golden", "*", "*", deltalog.Dir)
-	tables := float64(sampledTables)
-	if testing.Short() {
-		tables *= 4
-	}
+	tables := float64(sampledTables) * allcases.Share(4.0, 1.0)
 	seen := outcomes{}
 	for _, log := range logs {
 		table, err := filepath.Rel(filepath.Dir(filepath.Dir(filepath.Dir(log))), filepath.Dir(log))

@@ -342,7 +342,7 @@ func TestOffsetsMustNotExpire(t *testing.T) {
 
 // Invariant 4.
 func TestNullsOfAWideTableFillABatch(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	r := newRig(t, 1)
 	var wide []string
 	for i := range 500 {

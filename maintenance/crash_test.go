@@ -45,10 +45,7 @@ func cleanLocal(t *testing.T, dir string) {
 // kill, all retained versions are as they were, expired ones are the same or gone, and the next clean-up completes the
 // work.
 func TestCleaningThatIsKilled(t *testing.T) {
-	step := 4
-	if allcases.Wanted() {
-		step = 1
-	}
+	step := allcases.Share(4, 1)
 	for n := 0; ; n += step { // 0 lets the program run to its end
 		dir := t.TempDir()
 		store, err := logstore.OpenLocal(dir)

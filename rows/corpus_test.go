@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -73,10 +74,7 @@ func TestSkippingCorpus(t *testing.T) {
 			t.Run(filepath.Base(dir), func(t *testing.T) {
 				t.Parallel()
 				opened := openTable(t, filepath.Join(dir, "table"))
-				cases := corpus.SkippingCases(t, name)
-				if testing.Short() {
-					cases = cases[:len(cases)/10+1]
-				}
+				cases := allcases.Sample(10, corpus.SkippingCases(t, name))
 				n := 0
 				for _, c := range cases {
 					if checkCase(t, opened, c) {

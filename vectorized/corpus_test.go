@@ -35,7 +35,7 @@ func TestCorpus(t *testing.T) {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			table := openTable(t, filepath.Join(dir, "table"))
 			for _, c := range corpus.SkippingCases(t, file) {
-				if total++; !allcases.Wanted() && total%8 != 0 {
+				if total++; !allcases.Includes(8, total) {
 					continue
 				}
 				if table.check(t, filepath.Base(dir), &c) {

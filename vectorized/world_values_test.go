@@ -155,7 +155,7 @@ func (s *valueSet) contains(v predicate.Value) bool {
 	return !s.hasHi || v.Compare(s.hi) <= 0
 }
 
-// checkConditions tests each expression for NULL, and compares it with each of its results. A short run takes a few
+// checkConditions tests each expression for NULL, and compares it with each of its results. The share has a few
 // of these conditions for each term, because the tests of value sets and of comparisons imply the others.
 func checkConditions(w *world, expressions []predicate.Expr) {
 	var conditions []predicate.Expr

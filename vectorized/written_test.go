@@ -1,6 +1,7 @@
 package vectorized
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -36,14 +37,7 @@ const filesPerPredicate = 280
 //
 // For a million pairs, run: go test ./vectorized -run TestWritten -pairs 1000000
 func TestWritten(t *testing.T) {
-	pairs := *writtenPairs
-	switch {
-	case pairs > 0:
-	case allcases.Wanted():
-		pairs = 30_000
-	default:
-		pairs = 7_500
-	}
+	pairs := cmp.Or(*writtenPairs, allcases.Share(7_500, 30_000))
 	var counts [All + 1]int
 	total := 0
 	for total < pairs {

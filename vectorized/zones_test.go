@@ -17,6 +17,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/predicate"
 )
@@ -147,7 +148,7 @@ func TestZones(t *testing.T) {
 			}
 		}
 	})
-	if passedOver == 0 && !testing.Short() { // few cases may have none by chance
+	if passedOver == 0 && allcases.Wanted() { // few cases may have none by chance
 		t.Error("no batch was ever passed over: nothing was tested")
 	}
 }

@@ -41,10 +41,7 @@ func TestRandomHistories(t *testing.T) {
 	const events = 30
 	forms := []form{v2, classic, inParts}
 	taggings := []tagging{sameTags, otherTags, noTags}
-	n := 3
-	if allcases.Wanted() {
-		n = 9
-	}
+	n := allcases.Share(3, 9)
 	for i := range cmp.Or(*histories, n) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

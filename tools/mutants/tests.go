@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -20,7 +19,6 @@ import (
 type test struct {
 	Package, Name string
 	Program       string      // the hash of the test program
-	Short         bool        // go test ./... runs it as with -short
 	Baseline      result      // without mutants
 	Spared        map[int]int // for each mutant with which it has passed, the size of the group
 }
@@ -28,7 +26,7 @@ type test struct {
 func (t *test) String() string { return t.Package + ":" + t.Name }
 
 func (t *test) flags() []string {
-	return []string{"-test.run=^" + t.Name + "$", "-test.failfast", fmt.Sprint("-test.short=", t.Short)}
+	return []string{"-test.run=^" + t.Name + "$", "-test.failfast"}
 }
 
 func byCost(a, b *test) int { return cmp.Compare(a.Baseline.Seconds, b.Baseline.Seconds) }
@@ -54,10 +52,6 @@ func (s *study) testsOf(ctx context.Context, pkg string) (tests []*test, _ error
 		return nil, err
 	}
 	program, _ := hashOf(s.program(pkg)) // it is missing only if there is no test
-	short, err := isShortByDefault(pkg)
-	if err != nil {
-		return nil, err
-	}
 	for key, t := range s.Tests {
 		if t.Package == pkg && !slices.Contains(names, t.Name) {
 			s.revive(t)
@@ -65,7 +59,7 @@ func (s *study) testsOf(ctx context.Context, pkg string) (tests []*test, _ error
 		}
 	}
 	for _, name := range names {
-		t := &test{Package: pkg, Name: name, Program: program, Short: short, Spared: map[int]int{}}
+		t := &test{Package: pkg, Name: name, Program: program, Spared: map[int]int{}}
 		key := t.String()
 		if s.named != nil && !s.named.MatchString(key) {
 			continue
@@ -101,22 +95,4 @@ func (s *study) build(ctx context.Context, pkg string) ([]string, error) {
 		return nil, fmt.Errorf("listing the tests of %s: %s", pkg, list.output)
 	}
 	return strings.Fields(list.output), nil
-}
-
-// isShortByDefault reports whether a package shortens its tests, unless -run names them.
-func isShortByDefault(pkg string) (bool, error) {
-	files, err := filepath.Glob(filepath.Join(pkg, "*_test.go"))
-	if err != nil {
-		return false, err
-	}
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			return false, err
-		}
-		if bytes.Contains(source, []byte("allcases.ShortByDefault()")) {
-			return true, nil
-		}
-	}
-	return false, nil
 }

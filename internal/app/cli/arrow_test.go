@@ -13,6 +13,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // arrowTable has files of two partitions: with statistics, with some and with none.
@@ -94,10 +96,7 @@ func TestFilesAsArrow(t *testing.T) {
 // TestArrowSaysWhatJSONSays on a log of several batches, whose strings may have no known maximum.
 func TestArrowSaysWhatJSONSays(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
-	adds := 70_000
-	if testing.Short() {
-		adds = 2_000
-	}
+	adds := allcases.Share(2_000, 70_000)
 	if _, stderr, code :=
 		deltaskip(t, "gen", dir, "--adds", fmt.Sprint(adds), "--checkpoint", "classic"); code != exitDone {
 		t.Fatal(stderr)

@@ -255,7 +255,7 @@ func TestPictures(t *testing.T) {
 
 // TestPagesInABrowser opens the pages where there is a browser: no message on the console, and the chart is drawn.
 func TestPagesInABrowser(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("no chromium here")

@@ -208,7 +208,7 @@ func FuzzParseCondition(f *testing.F) {
 // TestLongConditions: megabytes of bad SQL get a short error in bounded memory, and a long statement is taken
 // apart.
 func TestLongConditions(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	table, err := schema.Parse(strings.ReplaceAll(sitesSchema, `\"`, `"`), []string{"site"}, nil)
 	if err != nil {
 		t.Fatal(err)

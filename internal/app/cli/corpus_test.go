@@ -34,7 +34,7 @@ func TestSkippingCorpus(t *testing.T) {
 	dirs := corpus.Glob(t, "skipping", "*", "cases.jsonl")
 	var cases, answered, tighter, errors int
 	for i, file := range dirs {
-		if testing.Short() && i%8 != 0 {
+		if !allcases.Includes(8, i) {
 			continue
 		}
 		dir := filepath.Dir(file)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/app/workload"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // TestGenCheckpoints asks one question of one workload in every shape and form: the answer, its counts included, is
@@ -37,7 +38,7 @@ func TestGenCheckpoints(t *testing.T) {
 		"id < 0",
 		"amount IS NULL AND p < 4",
 	}
-	if testing.Short() {
+	if !allcases.Wanted() {
 		where = where[1:3]
 	}
 	answers := func(t *testing.T, dir string) (answers []string) {
@@ -88,10 +89,10 @@ func TestGenCheckpoints(t *testing.T) {
 	wantDead := answers(t, commits)
 	for _, shape := range checkpointShapes {
 		for _, form := range []string{"json", "struct", "both"} {
+			if !allcases.Wanted() && (shape == "classic") == (form == "struct") {
+				continue
+			}
 			t.Run(shape+"/"+form, func(t *testing.T) {
-				if testing.Short() && (shape == "classic") == (form == "struct") {
-					t.Skip("-short")
-				}
 				dir := gen(t, "--checkpoint", shape, "--stats", form, "--row-group", "20", "--parts", "3")
 				compare(t, want, answers(t, dir))
 				die(t, dir, plain)
@@ -115,10 +116,7 @@ func compare(t *testing.T, want, got []string) {
 
 // TestGenSameBytes writes each shape twice.
 func TestGenSameBytes(t *testing.T) {
-	for i, shape := range checkpointShapes {
-		if testing.Short() && i > 0 {
-			break
-		}
+	for _, shape := range allcases.Sample(len(checkpointShapes), checkpointShapes) {
 		sums := func() map[string][32]byte {
 			dir := filepath.Join(t.TempDir(), "table")
 			args := []string{

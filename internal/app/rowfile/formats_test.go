@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/records"
 )
 
@@ -99,7 +100,7 @@ func TestEveryCutIsAnError(t *testing.T) {
 	s, want, files := containers(t)
 	for name, file := range files {
 		for n := range len(file) + 1 {
-			if testing.Short() && (len(file)-n)%5 != 0 {
+			if n < len(file) && !allcases.Includes(5, len(file)-n) {
 				continue
 			}
 			// Arrow's reader keeps some buffers of a file that it refuses.

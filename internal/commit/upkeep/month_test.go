@@ -63,7 +63,9 @@ type load struct {
 //
 // Without -full, the other two loads are smaller.
 func TestMonth(t *testing.T) {
-	allcases.SkipIfShort(t)
+	if !*fullSize && *saveTo == "" {
+		allcases.SkipUnlessWanted(t)
+	}
 	for _, tt := range []struct {
 		name        string
 		full, small load

@@ -22,10 +22,7 @@ func TestIndexEqualsANewSnapshot(t *testing.T) {
 	lower(t, &chunkFiles, 7)
 	lower(t, &windowBytes, 2<<10)
 	limits := []int64{0, 0, 200 << 10, 50 << 10, 10 << 10, 1}
-	seeds := len(limits)
-	if allcases.Wanted() {
-		seeds *= 8
-	}
+	seeds := len(limits) * allcases.Share(1, 8)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := newHistory(t, uint64(seed))

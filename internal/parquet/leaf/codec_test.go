@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-go/v18/parquet/compress"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // encoders maps our codecs to Arrow's encoders.
@@ -69,13 +71,10 @@ func TestDecompress(t *testing.T) {
 
 // TestDecompressBomb decompresses 256 MiB into 1 KiB with every codec. Invariant 1.
 func TestDecompressBomb(t *testing.T) {
-	bomb := make([]byte, 256<<20)
-	if testing.Short() {
-		bomb = bomb[:64<<20]
-	}
+	bomb := make([]byte, allcases.Share(64, 256)<<20)
 	dst := make([]byte, 1<<10)
 	for c, encode := range encoders(t) {
-		if c == CodecUncompressed || c == CodecBrotli && testing.Short() { // Arrow takes seconds to compress it
+		if c == CodecUncompressed || c == CodecBrotli && !allcases.Wanted() { // Arrow takes seconds to compress it
 			continue
 		}
 		packed := encode(bomb)

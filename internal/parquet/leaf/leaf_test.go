@@ -21,6 +21,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/schema"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 )
@@ -259,7 +260,7 @@ func TestReadsCorporaAsArrowDoes(t *testing.T) {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".parquet") || strings.HasPrefix(d.Name(), ".") {
 				return err
 			}
-			if log := strings.Contains(path, "_delta_log"); !log && (testing.Short() || name == "skipping") {
+			if log := strings.Contains(path, "_delta_log"); !log && (!allcases.Wanted() || name == "skipping") {
 				return nil
 			}
 			data, err := os.ReadFile(path)
@@ -457,7 +458,7 @@ func writers() map[string][]parquet.WriterProperty {
 
 func TestReadsAsArrowDoes(t *testing.T) {
 	lengths, shares := []int{1, 63, 64, 65, 3000}, []float64{0, 0.3, 1}
-	if testing.Short() {
+	if !allcases.Wanted() {
 		lengths, shares = []int{1, 300}, []float64{0.3}
 	}
 	for name, props := range writers() {
@@ -634,9 +635,7 @@ func TestDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			good := oddFile(t, 30, 0.3, props...)
 			step := 1 + len(good)/200
-			if testing.Short() {
-				step *= 5
-			}
+			step *= allcases.Share(5, 1)
 			for i := 0; i < len(good); i += step {
 				for _, x := range []byte{0xff, 0x01, 0x80} {
 					bad := bytes.Clone(good)

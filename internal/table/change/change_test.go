@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -216,10 +217,7 @@ type operation struct {
 // TestConcurrentChangesAreSerialisable lets several writers change the same rows at once. Applied to a map, in the
 // order of the log, their operations must give the same rows as the table has. Invariant 1.
 func TestConcurrentChangesAreSerialisable(t *testing.T) {
-	seeds := uint64(4)
-	if testing.Short() {
-		seeds = 1
-	}
+	seeds := allcases.Share[uint64](1, 4)
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			for seed := range seeds {

@@ -115,10 +115,7 @@ type keyWorld struct {
 
 // TestKeysOfEachTypeActAsInAMap makes upserts and deletes of all sizes, some of which share a version.
 func TestKeysOfEachTypeActAsInAMap(t *testing.T) {
-	seeds := len(keyTypes)
-	if allcases.Wanted() {
-		seeds *= 4
-	}
+	seeds := len(keyTypes) * allcases.Share(1, 4)
 	shared := false
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

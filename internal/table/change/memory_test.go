@@ -38,7 +38,7 @@ func (p *peak) Reallocate(n int, b []byte) []byte {
 
 // TestMemoryDoesNotGrowWithRows updates 160 MB. Invariant 5.
 func TestMemoryDoesNotGrowWithRows(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	store, err := logstore.OpenLocal(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

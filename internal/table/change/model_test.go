@@ -82,10 +82,7 @@ func (c *modelCall) run(t *testing.T, table *deltaskip.Table) (err error) {
 // TestSharedVersionsEqualCallsInOrder lets calls on few keys arrive at two processes, faster than they can be
 // committed. Run on a map, by version and then by arrival, they must give the same counts and rows. Invariant 6.
 func TestSharedVersionsEqualCallsInOrder(t *testing.T) {
-	seeds := allcases.Share[uint64](6, 16)
-	if allcases.Wanted() {
-		seeds = 48
-	}
+	seeds := allcases.Share[uint64](6, 48)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			store := strictStore{&storetest.Mem{}}

@@ -283,10 +283,7 @@ func TestNearlyEqualValuesAreNotTakenForUnchanged(t *testing.T) {
 		readFiles(t, store, table, func(_ string, b *datafile.Rows) { got = append(got, texts(b)...) })
 		return got
 	}
-	steps := 25
-	if allcases.Wanted() {
-		steps = 100
-	}
+	steps := allcases.Share(25, 100)
 	for step := range steps {
 		var list [][]string
 		for _, i := range random.Perm(5)[:1+random.IntN(3)] {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestChangesOfASiftedFile(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	const rows = 1_100_000
 	random := rand.New(rand.NewPCG(1, 1))
 	list := make([]row, rows)

@@ -94,10 +94,7 @@ func TestTransactionsConflictWithWhatTheyRead(t *testing.T) {
 // TestTransactionsSeeTheirWritesAndCommitTheNetEffect compares random transactions with a map: each scan, the table,
 // its change data and its row ids. Invariant 8.
 func TestTransactionsSeeTheirWritesAndCommitTheNetEffect(t *testing.T) {
-	seeds := uint64(2)
-	if allcases.Wanted() {
-		seeds = 8
-	}
+	seeds := allcases.Share[uint64](2, 8)
 	for seed := range seeds {
 		store := strictStore{&storetest.Mem{}}
 		table := create(t, store, with(ways[[]string{"vectors", "rewriting"}[seed%2]],

@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -30,10 +29,7 @@ import (
 )
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) {
-	allcases.ShortByDefault()
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // contents returns the rows of a table as text, in the order of its files, and the files.
 func contents(t testing.TB, store logstore.Store, tracking bool) (all []string, files []*action.Add) {

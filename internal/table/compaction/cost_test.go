@@ -61,7 +61,7 @@ func (s *metered) PutIfAbsent(ctx context.Context, name string, data []byte) err
 // TestBytesFollowTheFormula upserts random keys without a pause, until the large files were rewritten. The least that N
 // rows of r bytes can cost at B changes in a version is 2·√(r·N/B) bytes a change. Invariant 6.
 func TestBytesFollowTheFormula(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	const rows, perVersion = 100_000, 25
 	tables, rewrites := []string{"id"}, 1.0
 	if allcases.Wanted() {

@@ -53,7 +53,7 @@ func TestGoldenTablesReadAsInOtherPrograms(t *testing.T) {
 	for i, line := range slices.Collect(strings.Lines(string(golden))) {
 		fields := strings.Split(strings.TrimSpace(line), "\t")
 		if n, _ := strconv.Atoi(strings.Fields(fields[2])[0]); n > 10_000 && !allcases.Wanted() ||
-			i%5 > 0 && testing.Short() {
+			!allcases.Includes(5, i) {
 			continue
 		}
 		got, err := readGolden(t, dir, fields[0])

@@ -4,12 +4,7 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
-
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) {
-	allcases.ShortByDefault()
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -79,12 +79,7 @@ func TestScansEqualTheSlowEvaluator(t *testing.T) {
 	m := near.Head().Metadata
 	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
 	must(t, err)
-	cases := 100
-	if allcases.Wanted() {
-		cases = 200
-	} else if testing.Short() {
-		cases = 18
-	}
+	cases := allcases.Share(18, 200)
 	for _, share := range []int64{200_000, 2000} {
 		tables = append(tables, openWithShare(t, store, share), openWithShare(t, &farStore{Store: store}, share))
 	}

@@ -1,10 +1,14 @@
-// Package allcases lets long tests run a share of their cases by default, so that `go test ./...` answers soon, and
-// all of them in CI.
+// Package allcases is the one way in which tests choose among long cases. By default they run a share, so that
+// `go test ./...` answers soon. The share depends on [Seed], and on nothing else.
+//
+// The flag -short is not for this. It makes benchmarks small, and leaves out the tests that start servers.
 package allcases
 
 import (
-	"flag"
+	"cmp"
+	"fmt"
 	"os"
+	"strconv"
 	"testing"
 )
 
@@ -12,48 +16,45 @@ import (
 const Variable = "DELTASKIP_ALL_CASES"
 
 // Wanted reports whether all cases are to run.
-func Wanted() bool { return os.Getenv(Variable) != "" && !testing.Short() }
+func Wanted() bool { return os.Getenv(Variable) != "" }
 
-// ShortByDefault makes a run of a whole package behave as with -short, unless [Variable] is set. Property tests then
-// try a fifth of their cases, too. It leaves alone a run that names tests, benchmarks or a fuzz target, or that has the
-// flag -short=false. TestMain calls it first.
-func ShortByDefault() {
-	flag.Parse()
-	chosen := os.Getenv(Variable) != ""
-	flag.Visit(func(f *flag.Flag) {
-		switch f.Name {
-		case "test.run", "test.bench", "test.fuzz", "test.short":
-			chosen = true
-		}
-	})
-	if !chosen {
-		_ = flag.Set("test.short", "true") // package testing has defined the flag
+// Seed returns the seed for tests that should try other cases each night: RAPID_SEED, or 1 as in CI.
+func Seed() uint64 {
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("RAPID_SEED"), "1"), 0, 64)
+	if err != nil {
+		panic(fmt.Errorf("RAPID_SEED must be a number: %w", err))
 	}
+	return seed
 }
 
-// Share returns how many cases a test runs: few in a short run, and otherwise usual.
-func Share[N int | int64 | uint64](few, usual N) N {
-	if testing.Short() {
-		return few
+// Share returns all if all cases are wanted, and otherwise few. Tests use it for a number of cases, or for their size.
+func Share[T any](few, all T) T {
+	if Wanted() {
+		return all
 	}
-	return usual
+	return few
 }
 
-// Sample returns the cases that a test runs: every nth in a short run, and otherwise all.
+// Includes reports whether case i runs, if the share is every nth case. Any n seeds in a row cover all cases, and the
+// seed 1 has case 0.
+func Includes(n, i int) bool {
+	return Wanted() || uint64(i+1)%uint64(n) == Seed()%uint64(n)
+}
+
+// Sample returns the cases for which [Includes] is true. It returns at least one, if there are any.
 func Sample[T any](n int, cases []T) []T {
-	if !testing.Short() {
-		return cases
-	}
 	var sample []T
-	for i := 0; i < len(cases); i += n {
-		sample = append(sample, cases[i])
+	for i, c := range cases {
+		if Includes(min(n, len(cases)), i) {
+			sample = append(sample, c)
+		}
 	}
 	return sample
 }
 
-// SkipIfShort skips a test that has only one long case.
-func SkipIfShort(t *testing.T) {
-	if testing.Short() {
+// SkipUnlessWanted skips a test that has only long cases.
+func SkipUnlessWanted(t *testing.T) {
+	if !Wanted() {
 		t.Skip("takes long: set " + Variable)
 	}
 }

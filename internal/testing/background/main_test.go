@@ -8,15 +8,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) {
-	allcases.ShortByDefault()
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, store logstore.Store, o deltaskip.Options) *deltaskip.Table {
 	t.Helper()

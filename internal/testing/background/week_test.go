@@ -50,22 +50,20 @@ const (
 )
 
 // A table that nothing but this package looks after is as good after a week of commits as on its first day. Its log
-// stops growing on the third day, when the first versions have expired. There is a commit every ten minutes, or every
-// two if all cases run.
+// stops growing on the third day, when the first versions have expired. There is a commit every two minutes.
 //
 // DELTASKIP_WEEK sets another pause, such as 1s, and lets Spark read the table if spark/setup.sh has installed it.
 func TestWeekOfCommits(t *testing.T) {
-	allcases.SkipIfShort(t)
+	if os.Getenv("DELTASKIP_WEEK") == "" {
+		allcases.SkipUnlessWanted(t)
+	}
 	for _, policy := range []string{"classic", "v2"} {
 		t.Run(policy, func(t *testing.T) { testWeek(t, policy) })
 	}
 }
 
 func testWeek(t *testing.T, policy string) {
-	pause, interval := 10*time.Minute, 10
-	if allcases.Wanted() {
-		pause = 2 * time.Minute
-	}
+	pause, interval := 2*time.Minute, 10
 	asked := os.Getenv("DELTASKIP_WEEK")
 	if asked != "" {
 		var err error

@@ -46,8 +46,10 @@ type cost struct {
 
 func TestProgramsCostWhatTheirWorkNeeds(t *testing.T) {
 	for i, p := range programs {
-		first := allcases.Share(i%4, 0) // so that a short run has each program and each condition
-		for _, c := range allcases.Sample(4, conditions[first:]) {
+		for j, c := range conditions {
+			if !allcases.Includes(4, j+3*i) { // the share has each program and each condition
+				continue
+			}
 			t.Run(p.name+"/"+c.name, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					got := c.measure(t, p)

@@ -154,10 +154,7 @@ func randomShape(seed uint64) shape {
 
 // The manual promises this in docs/operating.md, "Memory" and "Many cores".
 func TestLimitsHoldOnManyThreads(t *testing.T) {
-	seeds := uint64(1)
-	if allcases.Wanted() {
-		seeds = 3
-	}
+	seeds := allcases.Share[uint64](1, 3)
 	for seed := range seeds {
 		s := randomShape(seed)
 		t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
@@ -195,8 +192,8 @@ func TestLimitsHoldForUpdatesOfManyRows(t *testing.T) {
 		"all rows":                {shape{noise: rowBytes, vectors: true, feed: true}, "ID >= 0", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if c.slow && !allcases.Wanted() {
-				t.Skip("takes long: set " + allcases.Variable)
+			if c.slow {
+				allcases.SkipUnlessWanted(t)
 			}
 			c.files = 32
 			c.fileRows = 3000

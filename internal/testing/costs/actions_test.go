@@ -118,7 +118,7 @@ func (tb *table) planActions(r route) []pass {
 
 // The struct's columns are first needed at the end of the row group, and their pages exceed their share of the window.
 func TestAddsWithOneMissingText(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	m := &model{seed: 4, files: 60_000, laterFiles: 3, columns: 6, texts: true, structs: true, lastLacksText: true}
 	tb := newPagedTable(t, m, false)
 	tb.format.pageBytes = 100 << 10

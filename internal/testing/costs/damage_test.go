@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // A fallback is what else has the files of a damaged checkpoint.
@@ -84,10 +85,7 @@ func TestDamagedPage(t *testing.T) {
 			tb.format.mixed = oneOf(r, false, true)
 			tb.format.dictionaryBytes = oneOf[int64](r, 0, 32<<10)
 			fragile := writeFragile(t, tb, way)
-			trials := 3
-			if testing.Short() {
-				trials = 1
-			}
+			trials := allcases.Share(1, 3)
 			for trial := range trials {
 				name := fmt.Sprint("trial=", trial)
 				simulate(t, name, func(t *testing.T) { fragile.tryDamage(t, name, way) })

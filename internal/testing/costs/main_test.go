@@ -15,6 +15,7 @@
 package costs
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -22,18 +23,20 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 const (
 	usualTables      = 9
-	shortTables      = 2
+	fewTables        = 2
 	tablesPerOwn     = 4 // for so many tables of Arrow's writer, our own writes one
 	tablesPerActions = 4 // the usual run reads all actions of only one in so many
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "random seed of the first table")
-	tables    = flag.Uint64("tables", 0, "number of tables; 0 means a number that depends on -short")
+	tables    = flag.Uint64("tables", 0, "number of tables; 0 means a few")
 )
 
 // TestMain fails when the tests leave a goroutine behind.
@@ -79,13 +82,7 @@ func (tb *table) tryAll(t *testing.T, routes []route) {
 func isThorough() bool { return *tables > 0 }
 
 func tableCount() uint64 {
-	switch {
-	case *tables > 0:
-		return *tables
-	case testing.Short():
-		return shortTables
-	}
-	return usualTables
+	return cmp.Or(*tables, allcases.Share[uint64](fewTables, usualTables))
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

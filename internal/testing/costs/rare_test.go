@@ -18,7 +18,7 @@ func TestPartitionsSpareTextsInSmallRowGroups(t *testing.T) {
 }
 
 func TestFinishedPiecesDoNotPileUp(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	m := &model{seed: 5, files: 60_000, laterFiles: 3, columns: 1, folders: 200, structs: true, typedDays: true}
 	tb := newPagedTable(t, m, true)
 	tb.format.pageBytes = 6 * mib
@@ -27,7 +27,7 @@ func TestFinishedPiecesDoNotPileUp(t *testing.T) {
 }
 
 func TestPathsDoNotDelayRareTexts(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	m := &model{seed: 5, files: 60_000, laterFiles: 3, columns: 1, folders: 200, texts: true, structs: true}
 	m.onlyTextEvery = 2000
 	m.sortedValues = true

@@ -23,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/private"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -341,9 +342,7 @@ func TestMemoryOfRemovals(t *testing.T) {
 		dryRunBytes      = 50  // for each file
 		overwritingBytes = 950
 	)
-	if testing.Short() {
-		t.Skip("it writes large logs")
-	}
+	allcases.SkipUnlessWanted(t)
 	errMeasured := errors.New("measured")
 	held := func(files int) (dryRun, overwrite int64) {
 		store, _ := crowdedLog{seed: *firstSeed, files: files, noteBytes: noteBytes, checkpointed: true}.write(t)

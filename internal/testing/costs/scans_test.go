@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/vectorized"
@@ -33,10 +34,7 @@ var (
 
 // pageIndexes returns the values of format.indexed to try.
 func pageIndexes() []bool {
-	if testing.Short() {
-		return []bool{true}
-	}
-	return []bool{true, false}
+	return allcases.Share([]bool{true}, []bool{true, false})
 }
 
 // newPagedTable returns a table whose format has many pages in one row group. It writes nothing.

@@ -37,7 +37,7 @@ const (
 func TestLastingRefusalCostsOnlyWhatWasRefused(t *testing.T) {
 	const share = 5
 	for seed := range cmp.Or(*seeds, len(rules)) {
-		if *seeds == 0 && uint64(seed)%share != allcases.Seed()%share {
+		if *seeds == 0 && !allcases.Includes(share, seed) {
 			continue
 		}
 		r := rules[seed%len(rules)]

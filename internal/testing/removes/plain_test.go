@@ -19,10 +19,7 @@ import (
 
 // seeds returns the seeds of a random test.
 func seeds() (all []uint64) {
-	n := uint64(24)
-	if testing.Short() {
-		n = 8
-	}
+	n := allcases.Share[uint64](8, 24)
 	for i := range n {
 		all = append(all, uint64(allcases.Seed())*n+i)
 	}

@@ -262,7 +262,7 @@ func (p *groupPlay) countIDs() map[int64]int {
 	return counts
 }
 
-// TestGroupsOfChanges plays some cases in a short run, and otherwise every case.
+// TestGroupsOfChanges plays some cases, unless all are wanted.
 func TestGroupsOfChanges(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 2))
 	for _, processes := range []int{1, 2} {

@@ -23,13 +23,12 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	allcases.ShortByDefault()
 	debug.SetGCPercent(400)
 	goleak.VerifyTestMain(m)
 }
 
 var (
-	seed      = flag.Uint64("seed", 1, "chooses the cases of a short run")
+	seed      = flag.Uint64("seed", 1, "chooses the share of the cases")
 	everyCase = flag.Bool("every-case", false, "also play all cases of the longest calls, and all refusals")
 )
 
@@ -42,7 +41,7 @@ func limited(cases []Case) []Case {
 	return cases[:min(most, len(cases))]
 }
 
-// draw returns a few random cases in a short run. Otherwise it returns all, except for the longest calls.
+// draw returns a few random cases. If all are wanted, it returns all, except for the longest calls.
 func draw(random *rand.Rand, call Call, cases []Case, few int) []Case {
 	random.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
 	if call.readds || call.combines {

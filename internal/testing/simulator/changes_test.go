@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/testing/advice"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -32,10 +33,7 @@ import (
 //	DELTASKIP_CHANGES=20000 go test ./internal/testing/simulator -run TestChangesAreSerialisable -timeout 0 -v
 //	go test ./internal/testing/simulator -run TestChangesAreSerialisable -seed 7 -runs 1
 func TestChangesAreSerialisable(t *testing.T) {
-	runs := 40
-	if testing.Short() {
-		runs = 5
-	}
+	runs := allcases.Share(5, 40)
 	if n, err := strconv.Atoi(os.Getenv("DELTASKIP_CHANGES")); err == nil {
 		runs = n
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 var plantedFlag = flag.Bool("planted",
@@ -266,7 +268,7 @@ var bugsOfCosts = []bug{
 	},
 }
 
-// bugsOfRates only slow down rival writers. A short run of TestRates and TestCatchingUp finds them.
+// bugsOfRates only slow down rival writers. TestRates and TestCatchingUp find them.
 var bugsOfRates = []bug{
 	{
 		name: "rates: no replica waits for its turn", file: "conflict/commit_rotation.go",
@@ -305,7 +307,7 @@ func (b bug) finder() (args []string, found string) {
 	case slices.Contains(bugsOfVacuums, b):
 		return simulate("TestVacuums$"), "anomaly:"
 	case slices.Contains(bugsOfRates, b):
-		return append(simulate("TestRates|TestCatchingUp"), "-short", "-failfast"), "out of bounds"
+		return append(simulate("TestRates|TestCatchingUp"), "-failfast"), "out of bounds"
 	case b.mode == "":
 		return simulate("TestSharedVersions"), "anomaly:"
 	}
@@ -361,6 +363,7 @@ func TestPlantedBugs(t *testing.T) {
 			cmd.Args = append(cmd.Args, args...)
 			cmd.Dir = root
 			cmd.Env = append(cmd.Environ(), "RAPID_NOFAILFILE=true") // later runs would replay such a file
+			cmd.Env = append(cmd.Env, allcases.Variable+"=1")
 			out, err := cmd.CombinedOutput()
 			switch {
 			case err == nil:

@@ -17,7 +17,7 @@ type workload struct {
 	shared         bool          // the table has shared versions
 	warmUp, length time.Duration // the measurement follows the warm-up
 	services       []service
-	always         bool // short runs play it, too
+	always         bool // it is played even if not all cases are wanted
 }
 
 // A service is some replicas behind a load balancer, and their callers.
@@ -223,7 +223,7 @@ func TestRates(t *testing.T) {
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {
 			if !w.always {
-				allcases.SkipIfShort(t)
+				allcases.SkipUnlessWanted(t)
 			}
 			var runs [][]measurement
 			for seed := range uint64(maxSeeds) {

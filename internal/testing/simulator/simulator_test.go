@@ -28,14 +28,7 @@ var (
 
 // TestSimulator plays many runs in each mode. If a run fails, the test prints the command that repeats it.
 func TestSimulator(t *testing.T) {
-	runs := *runsFlag
-	switch {
-	case runs > 0:
-	case testing.Short():
-		runs = 6
-	default:
-		runs = 60
-	}
+	runs := cmp.Or(*runsFlag, allcases.Share(6, 60))
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // most garbage is short-lived
 	for _, mode := range Modes {
 		if *modeFlag != "" && *modeFlag != mode.Name {

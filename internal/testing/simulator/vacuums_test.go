@@ -450,7 +450,7 @@ func TestVacuums(t *testing.T) {
 
 // A restore and a vacuum that don't see each other's notices lose a file, and the simulator notices.
 func TestVacuumsFindAPlantedBug(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	const runs = 200
 	losesNotices := func(c storetest.Call) bool {
 		return c.Op == storetest.Put && strings.HasPrefix(c.Name, notice.Dir)

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/testing/advice"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -441,12 +442,8 @@ var retentions = []struct {
 //	go test ./internal/testing/simulator -run TestWeekOfCleanUps -weeks 20 -v
 func TestWeekOfCleanUps(t *testing.T) {
 	weeks, length := *weeksFlag, 7*24*time.Hour
-	switch {
-	case weeks > 0:
-	case testing.Short():
-		weeks, length = 1, 12*time.Hour
-	default:
-		weeks, length = 5, 12*time.Hour
+	if weeks == 0 {
+		weeks, length = allcases.Share(1, 5), 12*time.Hour
 	}
 	total := map[string]map[string]int{}
 	for i := range weeks {

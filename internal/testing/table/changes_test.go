@@ -354,10 +354,7 @@ func (s stock) difference(version int64) (all []changed) {
 }
 
 func TestChangesAfterRandomOperations(t *testing.T) {
-	seeds := 1
-	if allcases.Wanted() {
-		seeds = 4
-	}
+	seeds := allcases.Share(1, 4)
 	for i, d := range slices.Repeat(stockKinds(), seeds) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			s, random := newStock(t, d), rand.New(rand.NewPCG(uint64(i), 37))

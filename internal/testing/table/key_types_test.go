@@ -23,7 +23,7 @@ type keyedRow[K any] struct {
 
 // Statistics have no usable bounds for these types.
 func TestKeysWithoutStatisticsCostOneFileAndOnePage(t *testing.T) {
-	allcases.SkipIfShort(t)
+	allcases.SkipUnlessWanted(t)
 	t.Run("binary", func(t *testing.T) {
 		key := func(n int) []byte { return binary.BigEndian.AppendUint64(make([]byte, 8), uint64(n)) }
 		checkCostOfKeys(t, arrow.Field{Type: arrow.BinaryTypes.Binary}, key, key)

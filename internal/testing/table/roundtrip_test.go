@@ -33,10 +33,7 @@ import (
 // TestWhatGoesInComesOut writes random nested values, in random representations of Arrow, through every call that takes
 // rows. After each call, Arrow's parquet reader, which shares no code with the library, must find exactly these values.
 func TestWhatGoesInComesOut(t *testing.T) {
-	seeds := allcases.Share[uint64](8, 30)
-	if allcases.Wanted() {
-		seeds = 100
-	}
+	seeds := allcases.Share[uint64](8, 100)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newModel(t, randomrows.New(seed)).writeInEveryWay() })
 	}

@@ -154,7 +154,9 @@ func worst(periods []health) (w health) {
 //
 //	go test ./internal/testing/table -run TestSteadyUpserts -v -minutes 60
 func TestSteadyUpserts(t *testing.T) {
-	allcases.SkipIfShort(t)
+	if *steadyMinutes == 0 {
+		allcases.SkipUnlessWanted(t)
+	}
 	const cycle = 10
 	synctest.Test(t, func(t *testing.T) {
 		s := &steadyLoad{rows: 20_000, perSecond: 100, periods: 2 * cycle, period: 6 * time.Second}

@@ -20,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
 
@@ -195,7 +196,7 @@ func TestStorms(t *testing.T) {
 		{"50 upserters", storm{processes: 50, pause: second, length: 30 * second, upserts: true},
 			stormFigures{perSecond: 25, p99: 1500 * ms, worst: 3 * second, writes: 6, reads: 60}},
 	} {
-		if testing.Short() && tt.processes > 8 { // simulating them takes a while
+		if !allcases.Wanted() && !*longStorms && tt.processes > 8 { // simulating them takes a while
 			continue
 		}
 		t.Run(tt.name, func(t *testing.T) {

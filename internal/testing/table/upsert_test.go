@@ -257,10 +257,7 @@ func (hastyClock) Sleep(ctx context.Context, _ time.Duration) error {
 // table. Then it applies the same changes to a map, in the order of their versions. The table has to have the same
 // rows.
 func TestConcurrentUpserts(t *testing.T) {
-	seeds := 8
-	if allcases.Wanted() {
-		seeds = 25
-	}
+	seeds := allcases.Share(8, 25)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 1))
