@@ -41,8 +41,7 @@ func checkCodec(c leaf.Codec, level int) error {
 	return nil
 }
 
-// A compressor keeps the state of codecs from page to page. Even zstd is used as a stream: its EncodeAll keeps a
-// channel, which crashes programs that use testing/synctest.
+// A compressor keeps the state of codecs from page to page.
 type compressor struct {
 	streams map[streamKey]stream
 	huffman huff0.Scratch
@@ -58,7 +57,7 @@ type stream interface {
 	Reset(io.Writer)
 }
 
-// stream returns a compressor for gzip, Brotli or zstd. The caller resets it.
+// stream returns a compressor for gzip, Brotli or zstd. The caller resets it before writing to it.
 func (z *compressor) stream(key streamKey) (s stream, err error) {
 	if s = z.streams[key]; s != nil {
 		return s, nil
@@ -100,12 +99,11 @@ func (z *compressor) compress(dst, src []byte, codec leaf.Codec, level int) (_ [
 	if err != nil {
 		return nil, err
 	}
-	out := bytes.NewBuffer(dst)
-	if sized, ok := s.(*zstd.Encoder); ok {
-		sized.ResetContentSize(out, int64(len(src)))
-	} else {
-		s.Reset(out)
+	if e, ok := s.(*zstd.Encoder); ok {
+		return e.EncodeAll(src, dst), nil // unlike a stream, this doesn't copy src
 	}
+	out := bytes.NewBuffer(dst)
+	s.Reset(out)
 	if _, err = s.Write(src); err == nil {
 		err = s.Close()
 	}

@@ -26,11 +26,10 @@ func codecOf(id int64) (Codec, error) {
 	}
 }
 
-// zstdDecoder never writes past the capacity of its destination, whatever size a frame claims.
-//
-// It is made at the start of the program, because it has a channel: if that were made within a bubble of
-// testing/synctest, its use outside would be fatal.
-var zstdDecoder, errZstd = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0))
+// zstdDecoder returns a decoder that never writes past the capacity of its destination, whatever size a frame claims.
+var zstdDecoder = sync.OnceValues(func() (*zstd.Decoder, error) {
+	return zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderConcurrency(0))
+})
 
 // zstdSlack is the room after its result with which the decoder runs its faster code.
 const zstdSlack = 64
@@ -50,10 +49,11 @@ func (c Codec) decompress(dst, src []byte) error {
 	case CodecSnappy:
 		return decompressed(len(dst), dst, snappy.Decode(dst, src))
 	case CodecZstd:
-		if errZstd != nil {
-			return errZstd
+		decoder, err := zstdDecoder()
+		if err != nil {
+			return err
 		}
-		out, err := zstdDecoder.DecodeAll(src, dst[:0:min(cap(dst), len(dst)+zstdSlack)])
+		out, err := decoder.DecodeAll(src, dst[:0:min(cap(dst), len(dst)+zstdSlack)])
 		return decompressed(len(out), dst, err)
 	case CodecLZ4Raw:
 		n, err := lz4.UncompressBlock(src, dst)

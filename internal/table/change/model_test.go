@@ -88,7 +88,7 @@ func TestSharedVersionsEqualCallsInOrder(t *testing.T) {
 			store := strictStore{&storetest.Mem{}}
 			var calls []*modelCall
 			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed, 0) })
-			checkShared(t, store, calls) // outside the bubble, because Arrow's reader has global channels
+			checkShared(t, store, calls)
 		})
 	}
 }
