@@ -21,8 +21,10 @@ const (
 )
 
 // checkBitmap checks the 32-bit bitmap at r.at, moves past it, and returns the number of its containers. It checks
-// everything that set operations rely on. For example, an intersection with an unsorted array would miss rows. The
-// library's own Validate ignores the offsets, and its run time is quadratic in the number of runs.
+// everything that set operations rely on. For example, an intersection with an unsorted array would miss rows.
+//
+// The library's own Validate can't replace these checks. It sees only the decoded bitmap, so it checks neither the
+// offsets nor the stored cardinality of runs, and its errors don't locate the invalid bytes.
 func (r *blobReader) checkBitmap() (containers int, err error) {
 	start := r.at
 	b, err := r.take(4, "bitmap cookie")
