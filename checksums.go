@@ -112,7 +112,7 @@ func (t *Table) compare(ctx context.Context, head *deltalog.Head) error {
 	}
 	defer snapshot.Close()
 	err = snapshot.ValidateHead(ctx, head)
-	if wrong := (*deltalog.ChecksumError)(nil); errors.As(err, &wrong) {
+	if _, wrong := errors.AsType[*deltalog.ChecksumError](err); wrong {
 		t.sums.disabled = true
 	}
 	return err

@@ -464,7 +464,7 @@ type logSnapshots struct{ log *deltalog.Log }
 
 func (l logSnapshots) snapshotAt(ctx context.Context, version int64) (*deltalog.Snapshot, error) {
 	s, err := l.log.Snapshot(ctx, deltalog.SnapshotOptions{Version: &version})
-	if unavailable := (*deltalog.VersionError)(nil); errors.As(err, &unavailable) && version < unavailable.Oldest {
+	if unavailable, ok := errors.AsType[*deltalog.VersionError](err); ok && version < unavailable.Oldest {
 		err = fmt.Errorf("%w: %w", ErrCleanedUp, err)
 	}
 	return s, err

@@ -173,7 +173,7 @@ func (g *commitGroup) listNext(ctx context.Context) error {
 	if behind {
 		files, err = g.c.checker.unlisted(ctx, from)
 	}
-	if gap := (*deltalog.GapError)(nil); errors.As(err, &gap) && (gap.CleanedUp || gap.Version < from) {
+	if gap, ok := errors.AsType[*deltalog.GapError](err); ok && (gap.CleanedUp || gap.Version < from) {
 		g.c.tail.forget() // the log cannot be followed from what is known
 		g.answerIfOwn(ctx, from)
 	}

@@ -128,8 +128,7 @@ var permissions = map[string]string{
 
 // bucketRegion returns the region of the bucket, or a placeholder if the response lacks it.
 func bucketRegion(err error) string {
-	var r *awshttp.ResponseError
-	if errors.As(err, &r) && r.Response != nil {
+	if r, ok := errors.AsType[*awshttp.ResponseError](err); ok && r.Response != nil {
 		return cmp.Or(r.Response.Header.Get("X-Amz-Bucket-Region"), "REGION")
 	}
 	return "REGION"
