@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -113,7 +113,7 @@ func BenchmarkLargeTable(b *testing.B) {
 // from a MERGE begins with its value.
 var generatedNames = naming{
 	path: func(_, value int) string {
-		return fmt.Sprintf("%d_part-00000-%s-c000.snappy.parquet", value, uuid.NewString())
+		return fmt.Sprintf("%d_part-00000-%s-c000.snappy.parquet", value, uuid.New())
 	},
 	counter: func(file *action.Add) (counter, value int, err error) {
 		firstID, err := strconv.Atoi(string(colstats.Statistics(file.Stats).Value("minValues", "id")))

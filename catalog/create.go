@@ -11,8 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -176,7 +175,7 @@ func (c *Client) writeFirst(
 	info.SetInt("timestamp", stamp)
 	info.SetString("operation", "CREATE TABLE")
 	info.Set("operationParameters", []byte("{}"))
-	info.SetString("txnId", uuid.NewString())
+	info.SetString("txnId", uuid.NewV4().String())
 	data := append(action.Append(nil, info), '\n')
 	for _, a := range actions {
 		data = append(action.Append(data, a), '\n')

@@ -6,8 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // The types below are the JSON documents of the Delta API. Fields that this package doesn't use are left out.
@@ -85,7 +84,7 @@ func (t *table) check() error {
 }
 
 // stagedName returns a new name for the file of a commit, in stagedDir.
-func stagedName(version int64) string { return fmt.Sprintf("%020d.%s.json", version, uuid.NewString()) }
+func stagedName(version int64) string { return fmt.Sprintf("%020d.%s.json", version, uuid.NewV4()) }
 
 // validStaged reports whether a file name from the catalog may belong to a version. Servers store whatever they are
 // sent, even paths.
@@ -95,7 +94,8 @@ func validStaged(name string, version int64) bool {
 		return false
 	}
 	id, ok = strings.CutSuffix(id, ".json")
-	return ok && len(id) == 36 && uuid.Validate(id) == nil
+	_, err := uuid.Parse(id)
+	return ok && len(id) == 36 && err == nil
 }
 
 // An update is a request to change a table. The catalog makes all changes or none.

@@ -6,8 +6,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // A Name is the parsed name of a checkpoint's top-level file (protocol, "Checkpoint Naming Scheme").
@@ -34,7 +33,7 @@ func ParseName(base string) (Name, bool) {
 	case len(middle) == 0 && ext == "parquet":
 		return n, true
 	case len(middle) == 1 && (ext == "parquet" || ext == "json"):
-		if len(middle[0]) != 36 || uuid.Validate(middle[0]) != nil {
+		if _, err := uuid.Parse(middle[0]); err != nil || len(middle[0]) != 36 {
 			return Name{}, false
 		}
 		n.UUID, n.JSON = middle[0], ext == "json"

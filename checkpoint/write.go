@@ -9,9 +9,9 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -187,7 +187,7 @@ func newWriter(store logstore.Store, s *State, o WriteOptions) (*writer, error) 
 		return nil, errors.New("IfAbsent with several parts")
 	}
 	if o.NewID == nil {
-		o.NewID = uuid.NewString
+		o.NewID = func() string { return uuid.NewV4().String() }
 	}
 	if o.Now.IsZero() {
 		o.Now = time.Now()

@@ -21,11 +21,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -386,7 +386,7 @@ func (p *cachingProcess) do(op string) {
 func (p *cachingProcess) startMerge() {
 	key := p.unused[0]
 	p.unused = p.unused[1:]
-	p.pending[key] = "part-" + uuid.NewString() + ".parquet"
+	p.pending[key] = "part-" + uuid.New().String() + ".parquet"
 	p.send(cacheRequest{Op: "merge", Key: key, Path: p.pending[key]})
 }
 

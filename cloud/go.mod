@@ -17,7 +17,6 @@ require (
 	github.com/cenkalti/backoff/v5 v5.0.3
 	github.com/deltaskip/deltaskip v0.0.0-20270110001302-fb4b528cb7a6
 	github.com/fsouza/fake-gcs-server v1.56.1
-	github.com/google/uuid v1.6.0
 	github.com/googleapis/gax-go/v2 v2.27.1
 	github.com/johannesboyne/gofakes3 v1.4.0
 	go.uber.org/goleak v1.3.0
@@ -78,6 +77,7 @@ require (
 	github.com/google/flatbuffers v26.12.11+incompatible // indirect
 	github.com/google/renameio/v2 v2.0.0 // indirect
 	github.com/google/s2a-go v0.1.11 // indirect
+	github.com/google/uuid v1.6.0 // indirect
 	github.com/googleapis/enterprise-certificate-proxy v0.3.26 // indirect
 	github.com/gorilla/handlers v1.5.2 // indirect
 	github.com/gorilla/mux v1.8.1 // indirect

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip"
@@ -47,7 +47,7 @@ func TestYourBucket(t *testing.T) {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second interrupt ends the process
 
-	prefix := "deltaskip-trial-" + uuid.NewString()
+	prefix := "deltaskip-trial-" + uuid.New().String()
 	fmt.Printf("Writing under 1,000 files and 100 MB below the new prefix %s/ of the URL, and deleting them again.\n",
 		prefix)
 	open := func(t *testing.T, directory string) *Store {
@@ -73,7 +73,7 @@ func TestYourBucket(t *testing.T) {
 		report = append(report, fmt.Sprintf("%-17s %s in %.1f s", name, result, time.Since(began).Seconds()))
 	}
 	step("contract", func(t *testing.T) {
-		storetest.TestStore(t, func(t *testing.T) logstore.Store { return open(t, "/"+uuid.NewString()) })
+		storetest.TestStore(t, func(t *testing.T) logstore.Store { return open(t, "/"+uuid.New().String()) })
 	})
 	step("multipart upload", func(t *testing.T) { checkFilesInParts(t, open(t, "/parts")) })
 	var rates string

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -351,7 +351,7 @@ func (o CommitOptions) withDefaults() (CommitOptions, error) {
 		o.Random = rand.Float64
 	}
 	if o.NewID == nil {
-		o.NewID = uuid.NewString
+		o.NewID = func() string { return uuid.NewV4().String() }
 	}
 	return o, nil
 }

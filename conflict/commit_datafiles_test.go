@@ -4,8 +4,7 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -19,7 +18,7 @@ func TestTheCacheOfFilesHeedsTheLimitOfMemory(t *testing.T) {
 			o.MaxMemoryBytes = limit
 			g := newGroup(t, distant, o)
 			defer g.Close()
-			name := uuid.NewString() + ".bin"
+			name := uuid.New().String() + ".bin"
 			if err := g.DataFiles().Table.Put(t.Context(), name, make([]byte, 100<<10)); err != nil {
 				t.Fatal(err)
 			}
@@ -46,7 +45,7 @@ func TestTheCacheOfFilesDoesNotOutliveALostCommit(t *testing.T) {
 			defer c.Close()
 			o.put(deltalog.CommitName(1), `{"commitInfo":{"txnId":"lost"}}`)
 			begin(t, c)
-			name := uuid.NewString() + ".bin"
+			name := uuid.New().String() + ".bin"
 			if err := c.DataFiles().Table.Put(t.Context(), name, []byte("old")); err != nil {
 				t.Fatal(err)
 			}

@@ -5,8 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -147,7 +146,7 @@ func (v *collection) describe(c *Committer) *action.CommitInfo {
 		info.SetString("engineInfo", "deltaskip")
 		info.SetBool("isBlindAppend", true)
 	}
-	info.SetString("txnId", uuid.NewString())
+	info.SetString("txnId", uuid.NewV4().String())
 	info.SetInt("timestamp", c.o.Clock.Now().UnixMilli())
 	info.Set("inCommitTimestamp", nil)
 	info.SetBool(collectingKey, v.singles < maxSingles)

@@ -8,8 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -207,7 +206,7 @@ func TestACollectorThatMergesVectorsReadsTheOthersAhead(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newOneFileTable(t, sharesVersions)
 			first, second := m.marking(0), m.marking(1)
-			other := m.rowTable.file(uuid.NewString()+".parquet", 1000, 1001)
+			other := m.rowTable.file(uuid.New().String()+".parquet", 1000, 1001)
 			files, vectors, err := deletionvector.Pack(
 				[]*deletionvector.Vector{deletionvector.Of(0)}, deletionvector.PackOptions{})
 			if err != nil {

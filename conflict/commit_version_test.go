@@ -11,8 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deletionvector"
@@ -161,7 +160,7 @@ func newOneFileTable(t *testing.T, properties ...string) oneFileTable {
 	for id := range int64(100) {
 		ids = append(ids, id)
 	}
-	m.file = m.rowTable.file(uuid.NewString()+".parquet", ids...)
+	m.file = m.rowTable.file(uuid.New().String()+".parquet", ids...)
 	m.file.BaseRowID, m.file.DefaultRowCommitVersion = new(int64(0)), new(int64(0))
 	m.store = tableWith(t, m.store, listing("deletionVectors", "deletionVectors rowTracking domainMetadata"),
 		table(append(properties, propDeletionVectors+"=true")...), mark(99), text([]action.Action{m.file}))
@@ -186,7 +185,7 @@ func (m oneFileTable) update(id int64) *Transaction {
 		m.t.Fatal(err)
 	}
 	m.put(vectors[0].Path, vectors[0].Data)
-	txn.Actions = append(actions, m.rowTable.file(uuid.NewString()+".parquet", id, 1000))
+	txn.Actions = append(actions, m.rowTable.file(uuid.New().String()+".parquet", id, 1000))
 	txn.Describe("UPDATE", "test")
 	return txn
 }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"uuid"
 
 	"github.com/goccy/go-json"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -286,7 +286,7 @@ func (o *ownSortings) remember(t *candidate) {
 	if o == nil {
 		return
 	}
-	t.info.SetString(sortingIDKey, uuid.NewString())
+	t.info.SetString(sortingIDKey, uuid.NewV4().String())
 	own := ownSorting{id: string(t.info.Get(sortingIDKey)), groups: t.compacted, places: placesOf(t.compacted)}
 	o.mu.Lock()
 	defer o.mu.Unlock()

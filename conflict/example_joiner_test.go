@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -46,8 +45,8 @@ func ExampleJoiner() {
 				*d = draw{refusal: errors.New("no id is left")} // the other calls go on
 				continue
 			}
-			*d = draw{id: id}                     // overwrites the result of an attempt that has lost
-			name := uuid.NewString() + ".parquet" // a real program writes this file now
+			*d = draw{id: id}                        // overwrites the result of an attempt that has lost
+			name := uuid.New().String() + ".parquet" // a real program writes this file now
 			add := &action.Add{Path: name, Size: 1, DataChange: true, Stats: fmt.Sprintf(stats, d.id)}
 			txn.Actions = append(txn.Actions, add)
 		}

@@ -7,8 +7,7 @@ import (
 	"log"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -86,7 +85,7 @@ func updateID(ctx context.Context, committer *conflict.GroupCommitter, id int) (
 func describeFile(id int) *action.Add {
 	const stats = `{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`
 	return &action.Add{
-		Path:             uuid.NewString() + ".parquet", // each attempt needs new names
+		Path:             uuid.New().String() + ".parquet", // each attempt needs new names
 		Size:             512,
 		ModificationTime: time.Now().UnixMilli(),
 		DataChange:       true,
@@ -99,7 +98,7 @@ func tableOfIDs(ctx context.Context, n int) *storetest.Mem {
 	const schema = `{"type":"struct","fields":[{"name":"id","type":"long","nullable":true,"metadata":{}}]}`
 	create := &conflict.Transaction{ReadVersion: -1, Actions: []action.Action{
 		&action.Protocol{MinReaderVersion: 1, MinWriterVersion: 2},
-		&action.Metadata{ID: uuid.NewString(), Format: action.Format{Provider: "parquet"}, SchemaString: schema},
+		&action.Metadata{ID: uuid.New().String(), Format: action.Format{Provider: "parquet"}, SchemaString: schema},
 	}}
 	for id := range n {
 		create.Actions = append(create.Actions, describeFile(id))

@@ -8,8 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"
@@ -63,7 +62,7 @@ func (t indexedTable) with(o conflict.IndexOptions) indexedTable {
 
 func fileOfID(id int) *action.Add {
 	return &action.Add{
-		Path: uuid.NewString() + uuid.NewString(), Size: 1, DataChange: true,
+		Path: uuid.New().String() + uuid.New().String(), Size: 1, DataChange: true,
 		Stats: fmt.Sprintf(`{"numRecords":1,"minValues":{"id":%d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`, id),
 	}
 }

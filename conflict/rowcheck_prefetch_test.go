@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -25,7 +24,7 @@ func behindManyWinners(m oneFileTable) *Transaction {
 	for id := range int64(manyFiles) {
 		marked = append(marked, id)
 		next := m.without(m.file, marked...)
-		added := m.rowTable.file(uuid.NewString()+".parquet", id, 1000)
+		added := m.rowTable.file(uuid.New().String()+".parquet", id, 1000)
 		m.commit(infoOf("UPDATE"), append(marking(file, next), added)...)
 		file = next
 	}
@@ -77,7 +76,7 @@ func TestChecksDoNotWaitForOneFileAfterAnother(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := oneFileTable{rowTable: newRowTable(t)}
 				m.next = 1
-				m.file = m.rowTable.file(uuid.NewString()+".parquet", append(make([]int64, 99), 99)...)
+				m.file = m.rowTable.file(uuid.New().String()+".parquet", append(make([]int64, 99), 99)...)
 				tableWith(t, m.store, vectorProtocol, table(propDeletionVectors+"=true"), text([]action.Action{m.file}))
 				txn := fallBehind(m)
 				distant := storetest.Distant(m.store)

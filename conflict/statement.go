@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/colstats"
@@ -228,7 +227,7 @@ func (t *Transaction) Describe(name, writer string) {
 	}
 	info.SetBool("isBlindAppend", blind)
 	info.SetString("engineInfo", writer)
-	t.describedAs = uuid.NewString()
+	t.describedAs = uuid.NewV4().String()
 	info.SetString("txnId", t.describedAs)
 	t.CommitInfo = info
 }

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/goccy/go-json"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -76,7 +76,7 @@ func New(s *arrow.Schema, o Options) ([]action.Action, error) {
 	dropMetadata(fields, isHistory)
 	created := time.Now().UnixMilli()
 	m := &action.Metadata{
-		ID: uuid.NewString(), Format: action.Format{Provider: "parquet", Options: map[string]string{}},
+		ID: uuid.NewV4().String(), Format: action.Format{Provider: "parquet", Options: map[string]string{}},
 		PartitionColumns: []string{}, Configuration: map[string]string{}, CreatedTime: &created,
 	}
 	if o.Name != "" {
@@ -180,7 +180,7 @@ func nameTrackingColumns(m *action.Metadata) {
 		"delta.rowTracking.materializedRowCommitVersionColumnName": "_row-commit-version-col-",
 	} {
 		if m.Enabled(property.RowTracking) && m.Configuration[key] == "" {
-			m.Configuration[key] = prefix + uuid.NewString()
+			m.Configuration[key] = prefix + uuid.NewV4().String()
 		}
 	}
 }

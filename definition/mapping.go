@@ -3,8 +3,7 @@ package definition
 import (
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -27,7 +26,7 @@ func mapColumns(fields []*schema.Field, configuration map[string]string, greates
 	default:
 		return invalid("property %s is %q, which is not none, name or id", mappingMode, mode)
 	}
-	number(fields, configuration, greatest, func(*schema.Field) string { return "col-" + uuid.NewString() })
+	number(fields, configuration, greatest, func(*schema.Field) string { return "col-" + uuid.NewV4().String() })
 	return nil
 }
 

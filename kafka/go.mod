@@ -9,7 +9,6 @@ require (
 	github.com/aws/aws-sdk-go-v2/config v1.34.2
 	github.com/deltaskip/deltaskip v0.0.0-20270110001302-fb4b528cb7a6
 	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110001302-fb4b528cb7a6
-	github.com/google/uuid v1.6.0
 	github.com/spf13/pflag v1.1.0
 	github.com/tidwall/gjson v1.22.4
 	github.com/twmb/avro v1.12.1
@@ -76,6 +75,7 @@ require (
 	github.com/golang-jwt/jwt/v5 v5.5.0 // indirect
 	github.com/google/flatbuffers v26.12.11+incompatible // indirect
 	github.com/google/s2a-go v0.1.11 // indirect
+	github.com/google/uuid v1.6.0 // indirect
 	github.com/googleapis/enterprise-certificate-proxy v0.3.26 // indirect
 	github.com/googleapis/gax-go/v2 v2.27.1 // indirect
 	github.com/klauspost/compress v1.21.1 // indirect

@@ -65,7 +65,7 @@ func (p *printer) appendVariant(dst []byte, v variant.Value, name string) []byte
 		return javatext.AppendDecimal(dst, x.Value.(decimal.Decimal128), int(x.Scale))
 	case []byte:
 		return quoted(rowbuild.Base64Padded.AppendEncode(nil, x))
-	case uuid.UUID:
+	case uuid.UUID: // Arrow returns Google's type, not the standard one
 		return jsonscan.Quote(dst, x.String())
 	case arrow.Date32:
 		return quoted(civil.AppendDate(nil, int64(x)))

@@ -14,8 +14,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip"
@@ -116,7 +116,7 @@ func appendFile(ctx context.Context, table *deltaskip.Table, id int64) error {
 		return err
 	}
 	txn.Actions = append(txn.Actions, &deltaskip.Add{
-		Path: fmt.Sprintf("part-%s.parquet", uuid.NewString()), PartitionValues: map[string]*string{}, Size: 4096,
+		Path: fmt.Sprintf("part-%s.parquet", uuid.New()), PartitionValues: map[string]*string{}, Size: 4096,
 		ModificationTime: time.Now().UnixMilli(), DataChange: true,
 		Stats: fmt.Sprintf(`{"numRecords":1000,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`,
 			id, id+999),

@@ -11,8 +11,8 @@ import (
 	"math"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/deltaskip/deltaskip/cloud/internal/objects"
@@ -85,7 +85,7 @@ func (s *Store) PutIfAbsent(ctx context.Context, name string, data []byte) error
 
 // commit creates the commit of a version unless the version has one.
 func (s *Store) commit(ctx context.Context, version int64, data []byte) error {
-	own := Entry{Version: version, Temp: ".tmp/" + FileOf(version) + "." + uuid.NewString()}
+	own := Entry{Version: version, Temp: ".tmp/" + FileOf(version) + "." + uuid.NewV4().String()}
 	steps, stepsCtx := errgroup.WithContext(ctx)
 	steps.Go(func() error { return harmless(s.Files.Put(stepsCtx, TempName(own), data)) })
 	steps.Go(func() error { return s.free(stepsCtx, version) })

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/checkpoint"

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
@@ -31,7 +30,7 @@ func lapsed(renewed time.Time, lease time.Duration, now time.Time) bool {
 // LeaseCompaction takes the lease, and renews it until release is called. release is nil if another process
 // holds the lease. If the store refuses the lease, the compaction goes on without it. l may be nil.
 func (l *Line) LeaseCompaction(ctx context.Context, store logstore.Store) (release func(), err error) {
-	holder := []byte(uuid.NewString()) // by it, the store recognizes its own retry
+	holder := []byte(uuid.NewV4().String()) // by it, the store recognizes its own retry
 	if err = store.PutIfAbsent(ctx, leaseName, holder); errors.Is(err, logstore.ErrExists) {
 		_, file, unreadable := store.Get(ctx, leaseName, 1<<10)
 		if l.Refused(cannotLease, unreadable) {

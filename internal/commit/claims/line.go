@@ -9,8 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/commit/pacing"
@@ -103,7 +102,7 @@ type otherClaim struct {
 
 // NewLine returns the line of one writer of the table in a guarded store. A nil clock means the machine's.
 func NewLine(store logstore.Store, clock retry.Clock) *Line {
-	id := uuid.NewString()
+	id := uuid.NewV4().String()
 	return &Line{
 		store: store, clock: cmp.Or(clock, retry.Machine), id: id, writer: pacing.NewWriter(id[:8]),
 		inherited: inheritedPauses(), ended: make(chan struct{}), leftovers: map[string]time.Time{},

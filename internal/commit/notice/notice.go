@@ -25,8 +25,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/run/cleanup"
@@ -69,7 +68,7 @@ type Notice struct {
 // Post posts the names of files in a store, and reads the notices of the other side. Withdraw the notice when the work
 // has certainly ended. While a request may still take effect, leave the notice to expire.
 func Post(ctx context.Context, store logstore.Store, kind Kind, files []string) (*Notice, error) {
-	n := &Notice{store: store, name: fmt.Sprintf("%s/%s-%s", Dir, kind, uuid.NewString())}
+	n := &Notice{store: store, name: fmt.Sprintf("%s/%s-%s", Dir, kind, uuid.NewV4())}
 	ctx = hedge.Harmless(ctx) // no name is used twice, and a notice that comes back expires
 	err := store.Put(ctx, n.name, textOf(files))
 	if err == nil {

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 )
@@ -21,7 +20,7 @@ type Name struct {
 }
 
 // NewName returns the name for a new offer.
-func NewName(from int64) Name { return Name{From: from, ID: uuid.NewString()} }
+func NewName(from int64) Name { return Name{From: from, ID: uuid.NewV4().String()} }
 
 // Last returns the last version that may accept the offer.
 func (n Name) Last() int64 { return n.From + Window - 1 }

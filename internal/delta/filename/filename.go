@@ -11,8 +11,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (
@@ -22,7 +21,7 @@ const (
 
 // New returns a new name for a data file of the table with an id. dir is empty, or ends in a slash.
 func New(table, dir string, number int) string {
-	stem := fmt.Sprintf("%spart-%05d-%s", dir, number, uuid.NewString())
+	stem := fmt.Sprintf("%spart-%05d-%s", dir, number, uuid.NewV4())
 	return complete(table, stem[:len(stem)-proofDigits])
 }
 

@@ -3,8 +3,7 @@ package filename
 import (
 	"fmt"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 )
@@ -19,6 +18,6 @@ func PrefixFor(m *action.Metadata) string {
 	if err != nil || length < 1 {
 		length = 2
 	}
-	id := uuid.New()
+	id := uuid.NewV4()
 	return fmt.Sprintf("%x", id[:])[:min(length, 12)]
 }

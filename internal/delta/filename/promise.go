@@ -3,15 +3,17 @@ package filename
 import (
 	"path"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Unique reports whether a file's own name has a UUID. Writers may use other names again for other contents.
 func Unique(name string) bool {
 	const length = 36
 	for name = path.Base(name); len(name) >= length; name = name[1:] {
-		if name[8] == '-' && uuid.Validate(name[:length]) == nil {
+		if name[8] != '-' {
+			continue
+		}
+		if _, err := uuid.Parse(name[:length]); err == nil {
 			return true
 		}
 	}

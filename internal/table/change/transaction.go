@@ -4,8 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/host"
@@ -241,7 +240,7 @@ func (t *transaction) lose(ctx context.Context, reason *conflict.Conflict) {
 	t.conflicts = append(t.conflicts, reason)
 	t.budget.Lose()
 	if t.id == "" {
-		t.id = uuid.NewString()
+		t.id = uuid.NewV4().String()
 	}
 	t.state.ObserveConflict(host.OnBehalfOf(ctx, t.caller), t.id, t.tx.snapshot.Txn.ReadVersion+1, reason)
 }

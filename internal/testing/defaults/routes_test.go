@@ -8,11 +8,11 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip"
@@ -49,7 +49,7 @@ func rowOf(id int64) arrow.RecordBatch {
 // fileOf returns an add whose statistics have an id. The file isn't written.
 func fileOf(id int64) *action.Add {
 	const stats = `{"numRecords":1,"minValues":{"id":%[1]d},"maxValues":{"id":%[1]d},"nullCount":{"id":0}}`
-	return &action.Add{Path: uuid.NewString(), Size: 1, DataChange: true, Stats: fmt.Sprintf(stats, id)}
+	return &action.Add{Path: uuid.New().String(), Size: 1, DataChange: true, Stats: fmt.Sprintf(stats, id)}
 }
 
 // A world is a table's folder in a bucket.

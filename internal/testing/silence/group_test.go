@@ -11,8 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
@@ -113,7 +112,7 @@ func (p *groupPlay) committer(store logstore.Store) *conflict.GroupCommitter {
 // dataFile writes a file with some ids.
 func (p *groupPlay) dataFile(ids ...int64) *action.Add {
 	const stats = `{"numRecords":%d,"minValues":{"id":%d},"maxValues":{"id":%d},"nullCount":{"id":0}}`
-	name, data := uuid.NewString()+".parquet", parquettest.FileOf(p.t, ids...)
+	name, data := uuid.New().String()+".parquet", parquettest.FileOf(p.t, ids...)
 	p.ok(p.Healthy.Put(p.t.Context(), name, data))
 	return &action.Add{
 		Path: name, PartitionValues: map[string]*string{}, Size: int64(len(data)), DataChange: true,

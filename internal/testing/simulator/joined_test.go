@@ -15,9 +15,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
@@ -121,7 +121,7 @@ func signBook(ctx context.Context, index *conflict.Index, entries []*entry) (*co
 			numbers = slices.Concat(pageOf(old)[1:], numbers)
 			txn.Actions = append(txn.Actions, old.Removal(new(time.Now().UnixMilli()), dataChange))
 		}
-		name := fmt.Sprintf("%d_%s.%s.parquet", key, strings.Join(numbers, "_"), uuid.NewString())
+		name := fmt.Sprintf("%d_%s.%s.parquet", key, strings.Join(numbers, "_"), uuid.New())
 		add := &action.Add{Path: name, Size: 1, DataChange: dataChange, Stats: fmt.Sprintf(stats, key)}
 		txn.Actions = append(txn.Actions, add)
 	}

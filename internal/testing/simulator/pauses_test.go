@@ -12,8 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
@@ -197,7 +196,7 @@ func addFile(ctx context.Context, w heldWriter) (conflict.Committed, error) {
 	if err != nil {
 		return conflict.Committed{}, err
 	}
-	txn.Actions = []action.Action{&action.Add{Path: uuid.NewString() + ".parquet", Size: 1, DataChange: true}}
+	txn.Actions = []action.Action{&action.Add{Path: uuid.New().String() + ".parquet", Size: 1, DataChange: true}}
 	return w.Commit(ctx, txn)
 }
 

@@ -14,9 +14,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/google/uuid"
+	google "github.com/google/uuid"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/records"
@@ -152,7 +153,8 @@ func TestAParameterFindsTheRowOfItsField(t *testing.T) {
 	findsItself(t, net.ParseIP("10.0.0.1"), net.ParseIP("10.0.0.2"), "binary")
 	findsItself(t, netip.MustParseAddr("::1"), netip.MustParseAddr("::2"), "binary")
 	findsItself(t, uuid.UUID{1}, uuid.UUID{2}, "binary")
-	findsItself(t, uuid.NullUUID{UUID: uuid.UUID{1}, Valid: true}, uuid.NullUUID{Valid: true}, "binary")
+	findsItself(t, google.UUID{1}, google.UUID{2}, "binary")
+	findsItself(t, google.NullUUID{UUID: google.UUID{1}, Valid: true}, google.NullUUID{Valid: true}, "binary")
 	findsItself(t, [2]byte{'a', 'b'}, [2]byte{'a', 'c'}, "string")
 	findsItself(t, slog.LevelWarn, slog.LevelInfo, "int")
 	findsItself(t, phase(1), phase(2), "string")
@@ -203,7 +205,7 @@ func storesNull[T any](t *testing.T, value T, want arrow.Type) {
 func TestNullableWrappersStoreNull(t *testing.T) {
 	storesNull(t, sql.NullString{Valid: true}, arrow.STRING)
 	storesNull(t, sql.Null[uint64]{V: 1 << 63, Valid: true}, arrow.DECIMAL128)
-	storesNull(t, uuid.NullUUID{Valid: true}, arrow.STRING)
+	storesNull(t, google.NullUUID{Valid: true}, arrow.STRING)
 	storesNull(t, optionalText{sql.NullString{Valid: true}}, arrow.STRING)
 	storesNull(t, driverTime{Time: time.Unix(5, 0).UTC(), Valid: true}, arrow.TIMESTAMP)
 	storesNull(t, maybe{present: true}, arrow.INT64)

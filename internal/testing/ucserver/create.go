@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 var (
@@ -45,7 +44,7 @@ func (s *Server) creation(parts []string, body []byte) answer {
 			return refuse(409, "AlreadyExistsException", "%s exists", name)
 		}
 		t := &Table{server: s, name: name}
-		t.content = content{uuid: uuid.NewString(), accepted: map[int64]commit{}}
+		t.content = content{uuid: uuid.NewV4().String(), accepted: map[int64]commit{}}
 		t.location, t.store = s.Place(t.uuid)
 		s.staged[t.uuid] = t
 		properties := map[string]any{"io.unitycatalog.tableId": t.uuid}

@@ -13,8 +13,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -106,7 +105,7 @@ func (s *Server) Requests() map[string]int {
 // name is dropped.
 func (s *Server) Create(name, location string, store logstore.Store, properties map[string]string) *Table {
 	t := &Table{server: s, name: name, location: location, store: store}
-	t.content = content{uuid: uuid.NewString(), accepted: map[int64]commit{}, properties: map[string]string{}}
+	t.content = content{uuid: uuid.NewV4().String(), accepted: map[int64]commit{}, properties: map[string]string{}}
 	maps.Copy(t.properties, properties)
 	t.stamp = t.inFile(fmt.Sprintf("_delta_log/%020d.json", 0))
 	s.mu.Lock()

@@ -10,8 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -397,10 +396,10 @@ func (t *Table) Commit(lines ...string) int64 {
 	version, stamp := t.latest+1, max(time.Now().UnixMilli(), t.stamp+1)
 	info := fmt.Sprintf(
 		`{"commitInfo":{"inCommitTimestamp":%d,"timestamp":%d,"txnId":%q,"operation":"WRITE",`+
-			`"operationParameters":{}}}`, stamp, stamp, uuid.NewString())
+			`"operationParameters":{}}}`, stamp, stamp, uuid.NewV4())
 	data := strings.Join(append([]string{info}, lines...), "\n") + "\n"
 	c := commit{
-		Version: version, Timestamp: stamp, File: fmt.Sprintf("%020d.%s.json", version, uuid.NewString()),
+		Version: version, Timestamp: stamp, File: fmt.Sprintf("%020d.%s.json", version, uuid.NewV4()),
 		Size: int64(len(data)), Modified: time.Now().UnixMilli(),
 	}
 	if err := t.store.PutIfAbsent(context.Background(), "_delta_log/_staged_commits/"+c.File,
