@@ -21,8 +21,11 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// buildOnce copies the program that go run keeps in the build cache. The README's commands need that one anyway, and
+// go build would link another.
 var buildOnce = sync.OnceValue(func() error {
-	if out, err := exec.Command("go", "build", "-o", commandDir, root+"/cmd/deltaskip").CombinedOutput(); err != nil {
+	cmd := exec.Command("go", "run", "-exec", "cp", root+"/cmd/deltaskip", commandDir)
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
 	return nil
