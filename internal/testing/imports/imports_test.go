@@ -5,9 +5,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -60,15 +62,19 @@ type listed struct {
 	Imports, Deps                      []string
 }
 
-// listPackages returns the packages of the main module.
-func listPackages(t *testing.T) []*listed {
+// listOnce runs go list for all tests.
+var listOnce = sync.OnceValues(func() ([]byte, error) {
 	cmd := exec.Command("go",
 		"list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports,Deps", module+"...")
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	cmd.Stderr = os.Stderr
+	return cmd.Output()
+})
+
+// listPackages returns the packages of the main module.
+func listPackages(t *testing.T) []*listed {
+	out, err := listOnce()
 	if err != nil || len(out) == 0 {
-		t.Fatalf("go list: %v\n%s", err, stderr.String())
+		t.Fatalf("go list: %v", err)
 	}
 	var packages []*listed
 	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
