@@ -47,7 +47,7 @@ type cost struct {
 func TestProgramsCostWhatTheirWorkNeeds(t *testing.T) {
 	for i, p := range programs {
 		for j, c := range conditions {
-			if !allcases.Includes(4, j+3*i) { // the share has each program and each condition
+			if !allcases.Includes(len(conditions), j+3*i) { // the share has each program and each condition
 				continue
 			}
 			t.Run(p.name+"/"+c.name, func(t *testing.T) {

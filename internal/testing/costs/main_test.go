@@ -81,6 +81,15 @@ func (tb *table) tryAll(t *testing.T, routes []route) {
 // isThorough reports whether each table gets all of its routes, however long they take.
 func isThorough() bool { return *tables > 0 }
 
+// scaled returns the number of files for a random table. The default run has smaller tables of the same shapes.
+func scaled(files int) int {
+	const divisor = 6
+	if isThorough() {
+		return files
+	}
+	return allcases.Share(files/divisor, files)
+}
+
 func tableCount() uint64 {
 	return cmp.Or(*tables, allcases.Share[uint64](fewTables, usualTables))
 }

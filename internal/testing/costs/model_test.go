@@ -70,6 +70,7 @@ func newModel(seed uint64) *model {
 		m.texts = false
 		m.tags = true
 	}
+	m.files = scaled(m.files)
 	if m.texts && m.structs {
 		m.onlyTextEvery = oneOf(r, 0, 0, 7000)
 	}

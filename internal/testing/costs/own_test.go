@@ -34,7 +34,7 @@ func newOwnModel(seed uint64) (*model, checkpoint.StatsForm) {
 	m.onlyTextEvery = 0
 	m.folders = 0
 	m.columns = oneOf(m.random("own"), 4, 9, 18)
-	m.files = 360_000 / (m.columns + otherFields)
+	m.files = scaled(360_000 / (m.columns + otherFields))
 	return m, form
 }
 

@@ -31,8 +31,8 @@ import (
 
 // This file tests the calls that select too many files to hold their whole adds.
 
-// manyFiles is enough for several parts of a selection.
-const manyFiles = 3 * fileindex.PartFiles
+// manyFiles is enough for more than one part of a selection, even without one of the partitions.
+var manyFiles = allcases.Share(fileindex.PartFiles*4/3, 3*fileindex.PartFiles)
 
 type dayRow struct {
 	ID   int64  `delta:"id"`
@@ -51,8 +51,35 @@ type crowdedLog struct {
 // crowdedDays is the number of partitions.
 const crowdedDays = 8
 
+// A writtenLog is the original of the tables of a crowdedLog.
+type writtenLog struct {
+	store *storetest.Mem
+	rows  int64
+}
+
+// writtenLogs has the logs that several tests use.
+var writtenLogs = map[crowdedLog]writtenLog{}
+
 // write returns the store of a new table, and its number of rows.
 func (c crowdedLog) write(t *testing.T) (_ *storetest.Mem, rows int64) {
+	if c.files != manyFiles || c.noteBytes > 0 {
+		return c.build(t)
+	}
+	original, ok := writtenLogs[c]
+	if !ok {
+		original.store, original.rows = c.build(t)
+		writtenLogs[c] = original
+	}
+	ctx := t.Context()
+	store := &storetest.Mem{}
+	for e, err := range original.store.Walk(ctx, func(string) bool { return false }) {
+		data, _, err := original.store.Get(ctx, must(e, err).Name, e.Size)
+		check(store.Put(ctx, e.Name, must(data, err)))
+	}
+	return store, original.rows
+}
+
+func (c crowdedLog) build(t *testing.T) (_ *storetest.Mem, rows int64) {
 	store := &storetest.Mem{}
 	definition := deltaskip.Definition{
 		PartitionBy: []string{"day"}, Properties: map[string]string{"delta.enableDeletionVectors": "true"},
@@ -125,7 +152,7 @@ func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
 			return err
 		})
 	}
-	for _, tt := range []struct {
+	for i, tt := range []struct {
 		name         string
 		checkpointed bool
 		indexBytes   int64
@@ -136,6 +163,9 @@ func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
 		{name: "columns that don't fit", checkpointed: true, indexBytes: 64 << 10, run: alone},
 		{name: "transaction", checkpointed: true, run: inTransaction},
 	} {
+		if !allcases.Includes(2, i+1) {
+			continue
+		}
 		t.Run(tt.name, func(t *testing.T) {
 			log.checkpointed = tt.checkpointed
 			store, _ := log.write(t)
@@ -214,7 +244,7 @@ func checkMarkedFile(t *testing.T, run func(*deltaskip.Table) (deltaskip.ChangeR
 	}
 
 	got := must(run(openCrowded(t, store, deltaskip.Options{})))
-	if got.RowsDeleted != rows+1 || got.FilesRemoved != manyFiles || got.FilesMarked != 1 {
+	if got.RowsDeleted != rows+1 || int(got.FilesRemoved) != manyFiles || got.FilesMarked != 1 {
 		t.Fatalf("deleted %d rows, removed %d files, and marked %d", got.RowsDeleted, got.FilesRemoved, got.FilesMarked)
 	}
 	for add := range got.Committed.Written.Adds() {
@@ -286,10 +316,8 @@ func TestRestoreBeyondTheLimitOfACommitIsRefused(t *testing.T) {
 
 // Damage late in a checkpoint shows after some parts, and the selection begins again. No file may count twice.
 func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
-	const (
-		files      = 2 * manyFiles
-		checkpoint = "_delta_log/00000000000000000001.checkpoint.parquet"
-	)
+	const checkpoint = "_delta_log/00000000000000000001.checkpoint.parquet"
+	files := 2 * manyFiles
 	ctx := t.Context()
 	store, rows := crowdedLog{seed: *firstSeed, files: files, checkpointed: true}.write(t)
 	data, _, err := store.Get(ctx, checkpoint, math.MaxInt32)
@@ -308,7 +336,7 @@ func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
 	if n := must(tryDeletion(t, open(), func() {})); n != files {
 		t.Errorf("the dry run saw %d of %d files", n, files)
 	}
-	if got := must(open().Delete(ctx, "true")); got.RowsDeleted != rows || got.FilesRemoved != files {
+	if got := must(open().Delete(ctx, "true")); got.RowsDeleted != rows || int(got.FilesRemoved) != files {
 		t.Errorf("deleted %d rows of %d files, want %d of %d", got.RowsDeleted, got.FilesRemoved, rows, files)
 	}
 }
