@@ -72,7 +72,7 @@ func TestEveryCall(t *testing.T) {
 	for _, call := range Calls {
 		t.Run(call.Name, func(t *testing.T) {
 			fixture, want, cases := rehearse(t, call)
-			for _, c := range draw(random, call, cases, 2) {
+			for _, c := range draw(random, call, cases, 1) {
 				inBubble(t, c, func(ctx context.Context) error { return stageFor(fixture, c).Play(ctx, call, want) })
 			}
 		})

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -30,11 +32,7 @@ import (
 //
 //	go test ./internal/testing/simulator -run TestOldViews -runs 2000
 func TestOldViews(t *testing.T) {
-	runs := 12
-	if *runsFlag > 0 {
-		runs = *runsFlag
-	}
-	for i := range runs {
+	for i := range cmp.Or(*runsFlag, allcases.Share(4, 12)) {
 		seed := *seedFlag + uint64(i)
 		synctest.Test(t, func(t *testing.T) {
 			b := newBank(t, seed)

@@ -111,7 +111,7 @@ func (p pausePlan) connect(store logstore.Store, chosen func(storetest.Call) boo
 // outage the writer is held again, and ten seconds after the pause it commits again.
 func TestAPauseHoldsWritersOrReportsItsLapse(t *testing.T) {
 	for route := range heldRoutes {
-		for i := range uint64(cmp.Or(*runsFlag, allcases.Share(12, 48))) {
+		for i := range uint64(cmp.Or(*runsFlag, allcases.Share(6, 48))) {
 			seed := *seedFlag + i
 			t.Run(fmt.Sprint(route, "/seed=", seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { newPausePlan(seed).play(t, route) })

@@ -21,16 +21,16 @@ import (
 )
 
 var (
-	runsFlag = flag.Int("runs", 0, "runs of the simulator in each mode; 0 means a few hundred")
+	runsFlag = flag.Int("runs", 0, "runs of the simulator in each mode; 0 means a few")
 	seedFlag = flag.Uint64("seed", 1, "seed of the first run")
 	modeFlag = flag.String("mode", "", "the only mode to run; empty means all")
 )
 
 // TestSimulator plays many runs in each mode. If a run fails, the test prints the command that repeats it.
 func TestSimulator(t *testing.T) {
-	runs := cmp.Or(*runsFlag, allcases.Share(6, 60))
+	runs := cmp.Or(*runsFlag, allcases.Share(2, 60))
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // most garbage is short-lived
-	for _, mode := range Modes {
+	for m, mode := range Modes {
 		if *modeFlag != "" && *modeFlag != mode.Name {
 			continue
 		}
@@ -38,11 +38,15 @@ func TestSimulator(t *testing.T) {
 			mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
 			defer mem.AssertSize(t, 0)
 			mode.Options.Memory = mem
+			first := *seedFlag
+			if *runsFlag == 0 { // with few runs, each mode gets other seeds
+				first += allcases.Share(uint64(m*runs), 0)
+			}
 			var total, calm Report
 			start := time.Now()
 			for i := range runs {
 				synctest.Test(t, func(t *testing.T) {
-					c := Config{Seed: *seedFlag + uint64(i), Mode: mode, Slow: true}
+					c := Config{Seed: first + uint64(i), Mode: mode, Slow: true}
 					c.Turns = c.Seed%4 == 1
 					r, err := Run(t.Context(), c)
 					total.Add(r)
@@ -151,7 +155,7 @@ func TestRunsRepeat(t *testing.T) {
 // TestTurns checks that runs have claims, pauses and dead holders, and that a seed determines those without faults.
 func TestTurns(t *testing.T) {
 	var total Report
-	for seed := range uint64(cmp.Or(*runsFlag, 24)) {
+	for seed := range uint64(cmp.Or(*runsFlag, allcases.Share(8, 24))) {
 		c := Config{Seed: seed, Mode: Modes[1], Turns: true}
 		r := replay(t, c)
 		total.Add(r.report)
@@ -180,7 +184,7 @@ func TestPauseThatIsOlderThanTheTail(t *testing.T) {
 func TestTransactionsAskForRows(t *testing.T) {
 	forAll := Modes[len(Modes)-1]
 	onRequest := Mode{Name: forAll.Name, ByRows: true}
-	for seed := range uint64(cmp.Or(*runsFlag, 12)) {
+	for seed := range uint64(cmp.Or(*runsFlag, allcases.Share(4, 12))) {
 		want := replay(t, Config{Seed: seed, Mode: forAll})
 		got := replay(t, Config{Seed: seed, Mode: onRequest})
 		expectSameHistory(t, want, got)

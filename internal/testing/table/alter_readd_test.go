@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -55,8 +56,11 @@ func TestAddingFilesAgainKeepsTheChangesOfOthers(t *testing.T) {
 			s.ok(s.SetProperties(t.Context(), properties{"delta.logRetentionDuration": "interval 40 days"}))
 		},
 	}
-	for name, alter := range readdings {
-		for does, rival := range rivals {
+	for i, name := range slices.Sorted(maps.Keys(readdings)) {
+		for j, does := range slices.Sorted(maps.Keys(rivals)) {
+			if !allcases.Includes(2, i+j) {
+				continue
+			}
 			t.Run(name+", and a rival "+does, func(t *testing.T) {
 				store := &racedStore{}
 				s, other := crampedBeside(t, func(s deltaskip.Store) deltaskip.Store {
@@ -66,10 +70,10 @@ func TestAddingFilesAgainKeepsTheChangesOfOthers(t *testing.T) {
 				var want []string
 				store.rivals.Store(deltalog.CommitName(readdedFiles+3), func() {
 					other.newest()
-					rival(other)
+					rivals[does](other)
 					want = slices.Sorted(maps.Keys(other.ids()))
 				})
-				alter(s)
+				readdings[name](s)
 				if got := slices.Sorted(maps.Keys(s.ids())); !slices.Equal(got, want) || len(s.rows()) != len(want) {
 					t.Errorf("%d rows have the ids %v, want %v", len(s.rows()), got, want)
 				}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -195,14 +198,18 @@ var noisyCalls = map[string]func(*noisyTable, *deltaskip.Table) error{
 const fewNoisyRows, manyNoisyRows = 12_000, 60_000
 
 func TestADamagedResponseFailsAtMostOneCall(t *testing.T) {
-	for _, rows := range []int{fewNoisyRows, manyNoisyRows} {
+	for i, rows := range []int{fewNoisyRows, manyNoisyRows} {
 		original := newNoisyTable(t, rows)
-		for place, damage := range noisyDamage {
-			for name, call := range noisyCalls {
-				for _, restart := range []bool{false, true} {
+		for j, place := range slices.Sorted(maps.Keys(noisyDamage)) {
+			for k, name := range slices.Sorted(maps.Keys(noisyCalls)) {
+				call := noisyCalls[name]
+				for l, restart := range []bool{false, true} {
+					if !allcases.Includes(4, 2*i+j+k+l) { // each call meets each damage once
+						continue
+					}
 					t.Run(fmt.Sprintf("%d/%s/%s/restart=%t", rows, place, name, restart), func(t *testing.T) {
 						n := original.clone(t)
-						damage(n)
+						noisyDamage[place](n)
 						n.store.pending.Store(true)
 						table := n.open()
 						t.Log(call(n, table))

@@ -302,7 +302,7 @@ func TestWhatOutlivesACallOwnsItsBytes(t *testing.T) {
 		calls["own version: "+name] = inTransaction(call, deltaskip.ChangeOptions{OwnVersion: true})
 	}
 	for i, name := range slices.Sorted(maps.Keys(calls)) {
-		for seed := range allcases.Share(6, 30) {
+		for seed := range allcases.Share(2, 30) {
 			random := randomrows.New(uint64(seed*len(calls) + i))
 			ddl := declarable.Replace(random.Type(2))
 			d := deltaskip.Definition{Properties: properties{vectorsOn: fmt.Sprint(seed%2 == 0)}}

@@ -158,6 +158,8 @@ func besideSpark(t *testing.T, store *storetest.Mem, blind bool) *deltaskip.Tabl
 	info := fmt.Sprintf(`{"commitInfo":{"operation":"WRITE","isBlindAppend":%t}}`, blind)
 	var seen sync.Map
 	var files atomic.Int64
+	var newest atomic.Int64 // a version that exists
+	newest.Store(2)
 	rival := func(c storetest.Call) storetest.Fault {
 		_, again := seen.LoadOrStore(c.Name, true)
 		writes := c.Op == storetest.Put || c.Op == storetest.PutIfAbsent
@@ -165,9 +167,11 @@ func besideSpark(t *testing.T, store *storetest.Mem, blind bool) *deltaskip.Tabl
 			name := fmt.Sprintf("rival-%d.parquet", files.Add(1))
 			must(0, store.Put(ctx, name, data))
 			text := []byte(info + "\n" + add[1] + name + add[3] + "\n")
-			for version := int64(3); store.PutIfAbsent(ctx, deltalog.CommitName(version), text) != nil; {
+			version := newest.Load() + 1
+			for store.PutIfAbsent(ctx, deltalog.CommitName(version), text) != nil {
 				version++
 			}
+			newest.Store(version)
 		}
 		return nil
 	}

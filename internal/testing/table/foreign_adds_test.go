@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/logpath"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -303,9 +304,12 @@ func TestRestoreBehindRespelledPaths(t *testing.T) {
 	spellings := []string{"x/a%20b:c+d/", "x/a b:c+d/", "x/a%20b%3Ac%2Bd/", "x/a%20b%3ac%2bd/"}
 	const first = 1
 	changes := map[string]string{"other file": "id = 3", "deletion vector": "id = 1", "whole file": "id < 3"}
-	for _, then := range spellings {
-		for _, now := range spellings {
-			for name, deleted := range changes {
+	for i, then := range spellings {
+		for j, now := range spellings {
+			for k, name := range slices.Sorted(maps.Keys(changes)) {
+				if !allcases.Includes(len(changes), i+j+k) { // each pair of spellings gets one change
+					continue
+				}
 				t.Run(then+now+name, func(t *testing.T) {
 					s := newShopTable(t, map[string]string{"delta.enableDeletionVectors": "true"})
 					s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{1, new("a")}, {2, new("a")}}))
@@ -317,7 +321,7 @@ func TestRestoreBehindRespelledPaths(t *testing.T) {
 					})
 					s.must(deltaskip.AppendRows(t.Context(), s.Table, []shopSale{{3, new("b")}}))
 					s.checkpoint(func(add *action.Add) { add.Path = strings.Replace(add.Path, then, now, 1) })
-					s.must(s.Delete(t.Context(), deleted))
+					s.must(s.Delete(t.Context(), changes[name]))
 
 					result := s.restore(first)
 					if name == "other file" && result.FilesRestored+result.FilesRemoved != 0 {

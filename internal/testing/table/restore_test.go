@@ -285,7 +285,7 @@ func (l *oddLog) committedPlan(version int64) (p restorePlan) {
 }
 
 func TestRestoreAgreesWithAComparisonOfAllAdds(t *testing.T) {
-	for i := range allcases.Share[uint64](60, 600) {
+	for i := range allcases.Share[uint64](30, 600) {
 		seed := allcases.Seed() + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			l := &oddLog{

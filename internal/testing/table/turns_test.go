@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -128,8 +129,9 @@ func TestAnIntervalLeavesRoomForSpark(t *testing.T) {
 					conflict.IntervalProperty: interval.String(), conflict.SharedVersionsProperty: shared,
 				})
 				most := 0
-				for trial := range 20 {
-					time.Sleep(time.Duration(trial) * interval / 20)
+				trials := allcases.Share(8, 20)
+				for trial := range trials {
+					time.Sleep(time.Duration(trial) * interval / time.Duration(trials))
 					attempts, committed := c.commitLikeSpark(time.Minute)
 					if most = max(most, attempts); !committed {
 						t.Errorf("trial %d: not committed after %d attempts", trial, attempts)

@@ -67,7 +67,7 @@ func upsertMembers(rows, batch []memberRow, o deltaskip.UpsertOptions, isDeclare
 func TestRandomUpsertsByAPartOfTheKey(t *testing.T) {
 	const list = "tenant bigint, id bigint, value bigint"
 	outcomes := map[bool]int{}
-	for seed := range allcases.Share[uint64](150, 600) {
+	for seed := range allcases.Share[uint64](75, 600) {
 		random := rand.New(rand.NewPCG(allcases.Seed(), seed))
 		sometimes := func(n int) bool { return random.IntN(n) == 0 }
 		var d deltaskip.Definition

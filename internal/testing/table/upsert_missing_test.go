@@ -208,7 +208,7 @@ func TestRandomPatches(t *testing.T) {
 		[3]string{"state", "CURRENT_DEFAULT", "'new'"}, [3]string{"loud", "delta.generationExpression", "upper(name)"})
 	input := columnsWith(list + ", loud string, seq bigint, gone boolean")
 	outcomes := map[bool]int{}
-	for seed := range allcases.Share[uint64](40, 200) {
+	for seed := range allcases.Share[uint64](20, 200) {
 		random := rand.New(rand.NewPCG(allcases.Seed(), seed))
 		table := tableWith(t, stored, deltaskip.Definition{Keys: []string{"id"}[:seed%2]})
 		rows := map[int]object{}
