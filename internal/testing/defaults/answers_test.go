@@ -2,6 +2,8 @@ package defaults
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,12 +12,18 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
 // eachRoute runs a test in a bubble for each route, on a new table.
 func eachRoute(t *testing.T, test func(t *testing.T, w *world, route string)) {
-	for route := range routes {
+	someRoutes(t, 1, test)
+}
+
+// someRoutes is like eachRoute, for a long test. Its share is every nth route.
+func someRoutes(t *testing.T, n int, test func(t *testing.T, w *world, route string)) {
+	for _, route := range allcases.Sample(n, slices.Sorted(maps.Keys(routes))) {
 		t.Run(route, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{files: &storetest.Mem{}, trip: 50 * time.Millisecond}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -78,14 +80,17 @@ func TestNothingKeepsTheStoreOfAClosedTable(t *testing.T) {
 	maps.Copy(jobs, atomicJobs)
 	maps.Copy(jobs, splittingJobs)
 	shared := conflict.NewSharedLimit(0, 0)
-	for name, run := range jobs {
-		for _, overwritten := range []bool{false, true} { // such a store is a struct, and no pointer
+	for i, name := range slices.Sorted(maps.Keys(jobs)) {
+		for j, overwritten := range []bool{false, true} { // such a store is a struct, and no pointer
+			if !allcases.Includes(2, i+j) {
+				continue
+			}
 			t.Run(name, func(t *testing.T) {
 				checkReleased(t, spreadWorld, func(t *testing.T, w *world) {
 					w.overwritten = overwritten
 					o := quiet
 					o.Commit.SharedLimit = shared
-					if err := run(w.connect(), o); err != nil {
+					if err := jobs[name](w.connect(), o); err != nil {
 						t.Fatal(err)
 					}
 				})

@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -130,7 +131,7 @@ func (w *world) undergo(event string, ids []int64, backup map[string][]byte) {
 func TestADropUnderABusyWriter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, route := drawWorld(t), drawRoute(t)
-		w.trip = 50 * time.Millisecond
+		w.trip = allcases.Share(200*time.Millisecond, 50*time.Millisecond) // a slower store has fewer commits
 		// A checkpoint that is being uploaded during the drop becomes a part of the new log: see docs/operating.md.
 		properties := map[string]string{"delta.checkpointInterval": "1000"}
 		maps.Copy(properties, w.properties)

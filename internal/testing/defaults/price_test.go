@@ -107,7 +107,7 @@ func (w *world) serve(r *rand.Rand) *deltaskip.Table {
 	table := must(deltaskip.Open(ctx, w.connect(), o))
 	kinds := slices.Sorted(maps.Keys(ownCommits))
 	gap := pick(r, 0, 2*time.Second, 2*time.Minute)
-	for range pick(r, 0, 2, 20, 40, 70, 130, 300) {
+	for range pick(r, 0, 2, 20, 40, 70, 130, allcases.Share(130, 300)) {
 		kind := "append"
 		if r.IntN(10) == 0 {
 			kind = pick(r, kinds...)
@@ -122,7 +122,7 @@ func (w *world) serve(r *rand.Rand) *deltaskip.Table {
 func TestThePriceOfAllSafeguards(t *testing.T) {
 	o := quiet
 	o.NoMaintenance = true
-	for i := range allcases.Share[uint64](3, 12) {
+	for i := range allcases.Share[uint64](2, 12) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(allcases.Seed(), i))
 			w := &world{files: &storetest.Mem{}, overwritten: true}

@@ -125,7 +125,7 @@ func TestNoCommitHidesASighting(t *testing.T) {
 
 // The commit that Spark has replaced was in the runs of our later commits and checksum files.
 func TestAnOverwrittenCommitIsPassedOn(t *testing.T) {
-	eachRoute(t, func(t *testing.T, w *world, route string) {
+	someRoutes(t, 4, func(t *testing.T, w *world, route string) {
 		w.overwritten = true
 		o := quiet
 		o.Commit.Spark = conflict.WarnOfSpark

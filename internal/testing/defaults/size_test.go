@@ -21,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -379,9 +380,9 @@ func grouping(reads bool) func(logstore.Store, deltaskip.Options) (padded, func(
 func TestJoinedCallsKeepTheLimitOfACommit(t *testing.T) {
 	const (
 		limit     = 4000
-		calls     = 36
 		oversized = 7 // every seventh call
 	)
+	calls := allcases.Share(12, 36)
 	for name, open := range joiningRoutes {
 		for _, processes := range []int{1, 6} {
 			t.Run(fmt.Sprintf("%s/processes=%d", name, processes), func(t *testing.T) {

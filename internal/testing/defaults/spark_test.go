@@ -150,7 +150,7 @@ func TestSparkAndARecreatedTable(t *testing.T) {
 }
 
 func TestALargeCommitBySparkCounts(t *testing.T) {
-	eachRoute(t, func(t *testing.T, w *world, route string) {
+	someRoutes(t, 3, func(t *testing.T, w *world, route string) {
 		w.overwritten = true
 		w.commitAs(spark)
 		name := deltalog.CommitName(w.version())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -68,8 +69,11 @@ func TestOnlyDownloadsLimitTheFilesThatAreOpenedAtOnce(t *testing.T) {
 		blobs[i] = blob{ID: int64(i), Data: make([]byte, fileBytes/rows)}
 		_, _ = random.Read(blobs[i].Data)
 	}
-	for _, kind := range []string{"downloads", "ranges", "tails"} {
-		for _, d := range []deltaskip.Definition{{}, withVectors} {
+	for i, kind := range []string{"downloads", "ranges", "tails"} {
+		for j, d := range []deltaskip.Definition{{}, withVectors} {
+			if !allcases.Includes(2, i+j) {
+				continue
+			}
 			for _, route := range routes {
 				if !strings.HasPrefix(route.name, "delete") || kind != "downloads" && route.name != "delete" {
 					continue

@@ -127,10 +127,13 @@ func drawDefinition(random *rand.Rand) (d deltaskip.Definition) {
 func TestChangesTakeOnlyMatchingRows(t *testing.T) {
 	for seed := range allcases.Share(1, 8) {
 		random := rand.New(rand.NewPCG(uint64(seed), 1))
-		for _, route := range routes {
-			for _, f := range falsehoodsAt(5 + random.Int64N(10)) {
+		for i, route := range routes {
+			for j, f := range falsehoodsAt(5 + random.Int64N(10)) {
 				d := drawDefinition(random)
 				deletesFirst := random.IntN(2) == 0
+				if !allcases.Includes(5, i+j) { // the share has each route and each falsehood
+					continue
+				}
 				t.Run(fmt.Sprintf("%s/%s/%v", route.name, f.where, f.edits), func(t *testing.T) {
 					t.Logf("%+v, with a deleted row: %t", d, deletesFirst)
 					checkLaw(t, d, deletesFirst, f, route.run)

@@ -18,7 +18,7 @@ import (
 
 // Each kind of query meets each false bound and null count. Invariant 1 of package scan.
 func TestQueriesReturnOnlyMatchingRows(t *testing.T) {
-	for seed := range allcases.Share(2, 8) {
+	for seed := range allcases.Share(1, 8) {
 		random := rand.New(rand.NewPCG(uint64(seed), 2))
 		for _, f := range falsehoodsAt(5 + random.Int64N(10)) {
 			if f.column == "" {

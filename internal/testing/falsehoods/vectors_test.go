@@ -3,6 +3,8 @@ package falsehoods
 import (
 	"io"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -75,15 +78,18 @@ func TestOnlyWholeFilesGoWithoutTheirVectors(t *testing.T) {
 		{where: "ID < 20 AND ID <> 2", want: refused},
 		{where: "ID < 5", stats: edits{"maxValues": 4}, want: refused},
 	}
-	for fault, lasts := range faults {
-		for _, tt := range cases {
-			for _, route := range routes {
+	for i, fault := range slices.Sorted(maps.Keys(faults)) {
+		for j, tt := range cases {
+			for k, route := range routes {
+				if !allcases.Includes(len(faults), i+j+k) { // each case meets each route, with one of the faults
+					continue
+				}
 				deletes := strings.HasPrefix(route.name, "delete") || strings.HasPrefix(route.name, "overwrite")
 				if !deletes && route.name != "update" {
 					continue
 				}
 				want := tt.want
-				if !lasts || !deletes {
+				if !faults[fault] || !deletes {
 					want = refused
 				}
 				synctest.Test(t, func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/store/memstore"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -38,7 +39,8 @@ func TestRandomTablesUnderSharedLimit(t *testing.T) {
 }
 
 func playSharers(t *testing.T, limit *conflict.SharedLimit, bytes int64, seed uint64) {
-	const tables, steps = 8, 16
+	tables := allcases.Share(4, 8)
+	steps := allcases.Share(6, 16)
 	sharers := make([]*sharer, tables)
 	var playing sync.WaitGroup
 	for i := range sharers {
@@ -65,7 +67,7 @@ func playSharers(t *testing.T, limit *conflict.SharedLimit, bytes int64, seed ui
 	held := open - heap.Live()
 	runtime.KeepAlive(sharers) // their stores are in the heap, too
 	t.Logf("the tables hold %d KiB", held>>10)
-	if most := bytes + tables*sharerWriters*openTableBytes; held > most {
+	if most := bytes + int64(tables)*sharerWriters*openTableBytes; held > most {
 		t.Errorf("want at most %d KiB", most>>10)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/claims"
 	"github.com/deltaskip/deltaskip/internal/log/backlog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
@@ -315,8 +317,12 @@ func TestWaitsNameTheirCauses(t *testing.T) {
 			s.expectWait(t, route, "the store (")
 		}},
 	}
-	for name, cause := range causes {
-		for route := range waitingCalls {
+	for i, name := range slices.Sorted(maps.Keys(causes)) {
+		cause := causes[name]
+		for j, route := range slices.Sorted(maps.Keys(waitingCalls)) {
+			if !allcases.Includes(3, i+j) {
+				continue
+			}
 			t.Run(name+"/"+route, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { cause.play(t, newWaitingService(t, cause.properties), route) })
 			})

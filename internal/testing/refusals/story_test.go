@@ -24,7 +24,7 @@ import (
 
 var (
 	days  = flag.Int("days", 7, "how long each story is; at least 7")
-	seeds = flag.Int("seeds", 0, "how many stories to play; 0 means one for every fifth rule")
+	seeds = flag.Int("seeds", 0, "how many stories to play; 0 means a share of the rules")
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 )
 
 func TestLastingRefusalCostsOnlyWhatWasRefused(t *testing.T) {
-	const share = 5
+	const share = 14
 	for seed := range cmp.Or(*seeds, len(rules)) {
 		if *seeds == 0 && !allcases.Includes(share, seed) {
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -42,7 +43,7 @@ func keptAfterRemoves(t *testing.T, hasVectors bool, engine string, commits int)
 
 func TestMemoryOfRemovesIsBounded(t *testing.T) {
 	const noise = 64 << 10
-	for _, commits := range []int{4, 40} {
+	for _, commits := range []int{4, allcases.Share(16, 40)} {
 		exact := keptAfterRemoves(t, false, exactEngine, commits)
 		if plain := keptAfterRemoves(t, false, unknownEngine, commits); plain > exact+noise {
 			t.Errorf("%d commits: a plain table keeps %d bytes instead of %d", commits, plain, exact)

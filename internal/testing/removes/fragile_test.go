@@ -39,7 +39,7 @@ type story struct {
 
 func TestNoMissedFileComesBack(t *testing.T) {
 	var refusals, commits int
-	for _, seed := range seeds() {
+	for _, seed := range seeds(6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 2))
 			s := &story{r: r, hasVectors: r.IntN(3) > 0}

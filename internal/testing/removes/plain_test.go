@@ -17,11 +17,11 @@ import (
 	"github.com/deltaskip/deltaskip/maintenance"
 )
 
-// seeds returns the seeds of a random test.
-func seeds() (all []uint64) {
-	n := allcases.Share[uint64](8, 24)
+// seeds returns the seeds of a random test: few, unless all cases are wanted.
+func seeds(few uint64) (all []uint64) {
+	n := allcases.Share(few, 24)
 	for i := range n {
-		all = append(all, uint64(allcases.Seed())*n+i)
+		all = append(all, allcases.Seed()*n+i)
 	}
 	return all
 }
@@ -29,7 +29,7 @@ func seeds() (all []uint64) {
 func pick[T any](r *rand.Rand, choices []T) T { return choices[r.IntN(len(choices))] }
 
 func TestNamesDoNotMatterWithoutVectorsAndEscapes(t *testing.T) {
-	for _, seed := range seeds() {
+	for _, seed := range seeds(2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			// The order of goroutines decides a few requests. So each step only needs one outcome under both names.
 			const tries = 20

@@ -12,9 +12,10 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
-var tables = flag.Uint64("tables", 20, "number of random tables")
+var tables = flag.Uint64("tables", allcases.Share[uint64](6, 20), "number of random tables")
 
 // A conflict proves little if any alternative may have caused it. So each matching alternative is hidden among others
 // that are clear by themselves. Several readers share the winners of a table, and so their decoded statistics.

@@ -13,6 +13,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/commit/txnsearch"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // A copied log has versions up to copiedNewest. Checkpoints are at the multiples of copiedInterval.
@@ -53,10 +54,10 @@ func (b *burial) copyOver(duration time.Duration, seed uint64) {
 
 // forEachCopy calls a test with logs that were just copied. oldest is the version of the oldest commit.
 func forEachCopy(t *testing.T, test func(b *burial, oldest int64)) {
-	const seeds = 8
+	seeds := allcases.Share[uint64](2, 8)
 	for _, oldest := range []int64{copiedInterval - 2, copiedInterval, copiedInterval + 1} {
 		for _, duration := range []time.Duration{time.Second, 5 * time.Hour} {
-			for seed := range uint64(seeds) {
+			for seed := range seeds {
 				t.Run(fmt.Sprintf("oldest=%d/duration=%s/seed=%d", oldest, duration, seed), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						b := newCleanedLog(t, oldest)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -109,8 +112,12 @@ func wantRefused(t *testing.T, send sender, app string, number int64) {
 
 // Version 2 is overwritten, and nothing in a listing shows that the checksum file of version 3 is wrong.
 func TestBatchOfAnOverwrittenCommitCanBeSentAgain(t *testing.T) {
-	for name, newSender := range senders {
-		for _, ordering := range []string{"no checksum", "late checksum", "replica has read it", "replica is behind"} {
+	for i, name := range slices.Sorted(maps.Keys(senders)) {
+		newSender := senders[name]
+		for j, ordering := range []string{"no checksum", "late checksum", "replica has read it", "replica is behind"} {
+			if !allcases.Includes(2, i+j) {
+				continue
+			}
 			inStores(t, name+", "+ordering, func(t *testing.T, store logstore.Store) {
 				ctx := t.Context()
 				first := appender(t, store)

@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -145,12 +146,12 @@ func (f meteredFile) ReadAt(p []byte, offset int64) (int, error) {
 func TestEscapedPathsCostOnlyTheBytesOfFooters(t *testing.T) {
 	const (
 		files       = 10_000
-		checkpoints = 8
 		footerBytes = 32 << 10
 		stats       = `{"numRecords":1,"minValues":{"id":1},"maxValues":{"id":1},"nullCount":{"id":0}}`
 		add         = `{"add":{"path":"%s/%x%x.parquet","partitionValues":{},"size":1,"modificationTime":1,` +
 			`"dataChange":true,"stats":%q}}` + "\n"
 	)
+	checkpoints := allcases.Share[int64](3, 8)
 	bytesFor := func(folder string) (read int64) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx := t.Context()

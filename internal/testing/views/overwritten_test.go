@@ -14,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -28,7 +29,7 @@ func overwrite(t *testing.T, store logstore.Store, version, id int64) {
 
 // Replicas write, read or idle, while Spark overwrites recent commits. All of them end up with the table as it is.
 func TestReplicasDropOverwrittenCommits(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range allcases.Share[uint64](1, 3) {
 		inStores(t, fmt.Sprint("seed ", seed), func(t *testing.T, store logstore.Store) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			replicas := []*deltaskip.Table{open(t, store), open(t, store), open(t, store)}
