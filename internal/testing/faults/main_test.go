@@ -12,6 +12,7 @@ package faults
 import (
 	"log/slog"
 	"math/rand/v2"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ const day = 24 * time.Hour
 // TestMain fails when the tests leave a goroutine behind.
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler))
+	debug.SetGCPercent(400) // the heap is small, so collections would take a sixth of the time
 	goleak.VerifyTestMain(m)
 }
 

@@ -12,6 +12,7 @@
 package lifecycle
 
 import (
+	"runtime/debug"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -21,7 +22,10 @@ import (
 )
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, so collections would take a sixth of the time
+	goleak.VerifyTestMain(m)
+}
 
 func open(t testing.TB, store logstore.Store, o deltaskip.Options) *deltaskip.Table {
 	t.Helper()

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,7 +50,6 @@ func TestGroupsOfChanges(t *testing.T) {
 // playCrowds plays the runs of a test. Each of the wanted things must happen in some run.
 func playCrowds(t *testing.T, groups bool, wanted ...string) {
 	runs := cmp.Or(*runsFlag, allcases.Share(5, 40))
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	var total counts
 	for i := 0; i < runs && !t.Failed(); i++ {
 		seed := *seedFlag + uint64(i)

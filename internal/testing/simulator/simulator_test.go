@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +28,6 @@ var (
 // TestSimulator plays many runs in each mode. If a run fails, the test prints the command that repeats it.
 func TestSimulator(t *testing.T) {
 	runs := cmp.Or(*runsFlag, allcases.Share(2, 60))
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // most garbage is short-lived
 	for m, mode := range Modes {
 		if *modeFlag != "" && *modeFlag != mode.Name {
 			continue

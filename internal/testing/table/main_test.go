@@ -3,6 +3,7 @@
 package table
 
 import (
+	"runtime/debug"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -11,4 +12,7 @@ import (
 const root = "../../.."
 
 // TestMain fails when the tests leave a goroutine behind.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, so collections would take a sixth of the time
+	goleak.VerifyTestMain(m)
+}
