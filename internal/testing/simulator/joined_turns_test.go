@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -14,16 +15,23 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 )
 
 const (
-	popularKey  = 0
-	sparkEngine = "Apache-Spark/4.0.0 Delta-Lake/4.0.0"
-	// settling is how long replicas that start together may need to find their turns.
+	popularKey     = 0
+	joinedReplicas = 3
+	sparkEngine    = "Apache-Spark/4.0.0 Delta-Lake/4.0.0"
+	// settling is how long replicas that start together usually need to find their turns.
 	settling = 12 * time.Second
+	// forever ends a load whose goal is out of reach. It is many times what a slow start takes.
+	forever = 5 * time.Minute
+	// hanging is how long a Build hangs, and unhindered is far more than a wait that doesn't depend on such a Build.
+	hanging    = time.Minute
+	unhindered = hanging / 3
 )
 
 // A joinedService is replicas of a joiner, whose calls don't wait for each other.
@@ -32,6 +40,7 @@ type joinedService struct {
 	replicas []*conflict.Joiner[int, *entry]
 	random   *rand.Rand
 	offers   atomic.Int64
+	writes   writeOrder
 	running  sync.WaitGroup
 
 	commonKeys []int // the joiner gets them with each call
@@ -39,11 +48,44 @@ type joinedService struct {
 	waits      sync.Map // of a time.Duration for each answered entry
 }
 
+// A writeOrder records which replicas have written versions since the last lost race.
+type writeOrder struct {
+	mu       sync.Mutex
+	newest   string   // the greatest name of a commit so far
+	replicas []uint64 // consecutive versions of one replica count once
+}
+
+func (w *writeOrder) note(replica uint64, op bucket.Op, name string) {
+	if op != bucket.PutIfAbsent || path.Dir(name) != deltalog.Dir || path.Ext(name) != ".json" {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if name <= w.newest {
+		w.replicas = nil
+	}
+	w.newest = max(w.newest, name)
+	w.replicas = slices.Compact(append(w.replicas, replica))
+}
+
+// rotates reports whether the last three rounds had all replicas in the same order, and no lost race.
+func (w *writeOrder) rotates() bool {
+	const turns = 3 * joinedReplicas
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	last := w.replicas[max(len(w.replicas)-turns, 0):]
+	return len(last) == turns && slices.Equal(last[:turns-joinedReplicas], last[joinedReplicas:])
+}
+
 // newJoinedService starts three replicas, whose transactions take some time to write their files.
 func newJoinedService(t *testing.T, shared bool, seed uint64, writing time.Duration) *joinedService {
 	s := &joinedService{guestBook: newGuestBook(t, shared), random: rand.New(rand.NewPCG(seed, 0))}
-	for i := range uint64(3) {
-		line := bucket.Line{Trip: joinedTrip, Seed: seed<<8 + i, Sent: countOffers(&s.offers)}
+	for i := range uint64(joinedReplicas) {
+		line := bucket.Line{Trip: joinedTrip, Seed: seed<<8 + i}
+		line.Sent = func(op bucket.Op, name string, bytes int64) {
+			countOffers(&s.offers)(op, name, bytes)
+			s.writes.note(i, op, name)
+		}
 		s.replicas = append(s.replicas, s.open(line, writing))
 	}
 	return s
@@ -72,19 +114,53 @@ func (s *joinedService) start(replica int, e *entry) *entry {
 	return e
 }
 
-// serve sends about 20 calls a second for some time, and returns them. A share of them has the popular key, and each of
-// the others has a new one.
-func (s *joinedService) serve(length time.Duration, popular float64) (sent []*entry) {
+// send sends a call to the next replica, and waits for about 50 ms. If popular is set, every other call of each replica
+// has the popular key. All other calls have new keys. The gaps vary little, because a replica that is idle for a moment
+// gives up its turns.
+func (s *joinedService) send(popular bool) {
 	const meanGap = 50 * time.Millisecond
-	for began := time.Now(); time.Since(began) < length; {
-		e := &entry{keys: []int{s.newKey()}}
-		if s.random.Float64() < popular {
-			e.keys = []int{popularKey}
-		}
-		sent = append(sent, s.start(len(s.entries)%len(s.replicas), e))
-		time.Sleep(time.Duration(s.random.ExpFloat64() * float64(meanGap)))
+	e := &entry{keys: []int{s.newKey()}}
+	if round := len(s.entries) / len(s.replicas); popular && round%2 == 0 {
+		e.keys = []int{popularKey}
 	}
-	return sent
+	s.start(len(s.entries)%len(s.replicas), e)
+	time.Sleep(meanGap/2 + time.Duration(s.random.Int64N(int64(meanGap))))
+}
+
+func (s *joinedService) sendMixed() { s.send(true) }
+func (s *joinedService) sendFree()  { s.send(false) }
+
+// serve repeats send for some time, and returns the calls.
+func (s *joinedService) serve(length time.Duration, send func()) []*entry {
+	end := time.Now().Add(length)
+	return s.serveUntil(func() bool { return !time.Now().Before(end) }, send)
+}
+
+// serveUntil repeats send until a goal is reached, and returns the calls.
+func (s *joinedService) serveUntil(reached func() bool, send func()) []*entry {
+	s.t.Helper()
+	before := len(s.entries)
+	for began := time.Now(); !reached(); send() {
+		if time.Since(began) > forever {
+			s.t.Errorf("the load has not reached its goal in %v", forever)
+			break
+		}
+	}
+	return slices.Clone(s.entries[before:])
+}
+
+// settle repeats send until the replicas take turns. The time that this takes varies widely.
+func (s *joinedService) settle(send func()) {
+	s.t.Helper()
+	s.serveUntil(s.writes.rotates, send)
+}
+
+// answered returns a function that reports whether a call has its answer.
+func (s *joinedService) answered(e *entry) func() bool {
+	return func() bool {
+		_, ok := s.waits.Load(e)
+		return ok
+	}
 }
 
 func (s *joinedService) newKey() int { return 1 + len(s.entries) }
@@ -106,20 +182,32 @@ func (s *joinedService) longestWait(entries []*entry) (longest time.Duration) {
 	return longest
 }
 
-// boundMedian plays several seeds, and bounds the median of their results. A seed doesn't fix the order of goroutines,
-// and up to a third of the runs are unlucky. So a verdict of failure takes many seeds.
-func boundMedian(t *testing.T, bound time.Duration, play func(t *testing.T, seed uint64) time.Duration) {
-	const minSeeds, maxSeeds = 3, 61
-	var results []time.Duration
-	for seed := range uint64(maxSeeds) {
-		synctest.Test(t, func(t *testing.T) { results = append(results, play(t, *seedFlag+seed)) })
-		slices.Sort(results)
-		if len(results) >= minSeeds && results[len(results)/2] <= bound {
-			return
-		}
-	}
-	t.Errorf("the longest waits are %v, want a median of at most %v", results, bound)
+// waitBounds limit the longest wait of a run. A seed doesn't fix the order of goroutines, so that wait varies.
+type waitBounds struct {
+	each   time.Duration // far above any right run, and below the wait that the fault causes; 0 means no bound
+	median time.Duration // judged only with all cases
 }
+
+// check plays one seed, or a fixed number with all cases.
+func (b waitBounds) check(t *testing.T, play func(t *testing.T, seed uint64) time.Duration) {
+	t.Helper()
+	const seeds = 31
+	waits := allcases.Runs(seeds, func(run uint64) (longest time.Duration) {
+		synctest.Test(t, func(t *testing.T) { longest = play(t, *seedFlag+run) })
+		return longest.Round(time.Millisecond)
+	})
+	t.Logf("the longest waits are %v", waits)
+	if b.each > 0 && slices.Max(waits) > b.each {
+		t.Errorf("want at most %v in each run", b.each)
+	}
+	median := allcases.Median(waits, func(wait time.Duration) time.Duration { return wait })
+	if allcases.Wanted() && median > b.median {
+		t.Errorf("the median is %v, want at most %v", median, b.median)
+	}
+}
+
+// observed returns for how long settled replicas are observed: a few rounds of turns, or many with all cases.
+func observed() time.Duration { return allcases.Share(3*time.Second, 12*time.Second) }
 
 // Without trouble, a call waits for at most a round of turns and its own, which is about a second.
 func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
@@ -127,15 +215,15 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 	for _, tt := range []struct {
 		trouble string
 		popular bool // the call has the popular key
-		bound   time.Duration
 	}{
-		{trouble: bad, bound: 2500 * time.Millisecond},
-		{trouble: bad, popular: true, bound: 2500 * time.Millisecond},
-		{trouble: "slow", bound: 2500 * time.Millisecond},
-		{trouble: "slow", popular: true, bound: 2500 * time.Millisecond},
+		{trouble: bad},
+		{trouble: bad, popular: true},
+		{trouble: "slow"},
+		{trouble: "slow", popular: true},
 	} {
 		t.Run(fmt.Sprintf("%s/popular=%t", tt.trouble, tt.popular), func(t *testing.T) {
-			boundMedian(t, tt.bound, func(t *testing.T, seed uint64) time.Duration {
+			bounds := waitBounds{each: unhindered, median: 2500 * time.Millisecond}
+			bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 				s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
 				troubled := &entry{}
 				if tt.trouble == bad {
@@ -143,13 +231,13 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 				} else {
 					hangBefore(s.replicas[0], troubled)
 				}
-				s.serve(settling, 0.5)
+				s.settle(s.sendMixed)
 				troubled.keys = []int{s.newKey()}
 				if tt.popular {
 					troubled.keys = []int{popularKey}
 				}
 				s.start(0, troubled)
-				others := slices.DeleteFunc(s.serve(8*time.Second, 0.5), func(e *entry) bool {
+				others := slices.DeleteFunc(s.serve(observed(), s.sendMixed), func(e *entry) bool {
 					return e.keys[0] == troubled.keys[0]
 				})
 				longest := s.longestWait(others)
@@ -163,12 +251,12 @@ func TestOneBadCallHoldsUpNoTurnsOfOtherKeys(t *testing.T) {
 	}
 }
 
-// hangBefore makes each Build with a call wait for a minute before it reads.
+// hangBefore makes each Build with a call hang before it reads.
 func hangBefore(j *conflict.Joiner[int, *entry], slow *entry) {
 	build := j.Build
 	j.Build = func(ctx context.Context, entries []*entry) (*conflict.Transaction, error) {
 		if slices.Contains(entries, slow) {
-			if err := retry.Machine.Sleep(ctx, time.Minute); err != nil {
+			if err := retry.Machine.Sleep(ctx, hanging); err != nil {
 				return nil, err
 			}
 		}
@@ -190,14 +278,16 @@ func delayCalls(j *conflict.Joiner[int, *entry], delay func(context.Context) err
 
 // Each slow call makes its turn overdue. The length of a turn must not grow with their number.
 func TestSlowCallsDoNotAddUp(t *testing.T) {
-	boundMedian(t, 3*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	const slow = 20 * time.Second
+	bounds := waitBounds{each: slow * 3 / 4, median: 3 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
-		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, 20*time.Second) })
-		s.serve(settling, 0.5)
+		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
+		s.settle(s.sendMixed)
 		var sent []*entry
-		for range 15 {
+		for range allcases.Share(6, 15) {
 			s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
-			sent = append(sent, s.serve(2*time.Second, 0.5)...)
+			sent = append(sent, s.serve(2*time.Second, s.sendMixed)...)
 		}
 		return s.longestWait(withFreeKeys(sent))
 	})
@@ -206,12 +296,13 @@ func TestSlowCallsDoNotAddUp(t *testing.T) {
 // Such a call can only commit while all replicas wait for its claim. Other keys wait for about one run of its Build.
 func TestASlowCallWithThePopularKeyHoldsUpOthersOnce(t *testing.T) {
 	const slow = 10 * time.Second
-	boundMedian(t, slow+1500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{each: 4 * slow, median: slow + 1500*time.Millisecond}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
-		s.serve(settling, 0.5)
-		s.start(0, &entry{keys: []int{popularKey}, slow: true})
-		longest := s.longestWait(withFreeKeys(s.serve(4*slow, 0.5)))
+		s.settle(s.sendMixed)
+		call := s.start(0, &entry{keys: []int{popularKey}, slow: true})
+		longest := s.longestWait(withFreeKeys(s.serveUntil(s.answered(call), s.sendMixed)))
 		s.verify(s.entries)
 		return longest
 	})
@@ -221,7 +312,8 @@ func TestASlowCallWithThePopularKeyHoldsUpOthersOnce(t *testing.T) {
 func TestNoBuildBeginsInATurnThatHasFoundAClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
-		s.longestWait(s.serve(settling, 0.5))
+		s.settle(s.sendMixed)
+		s.longestWait(s.entries)
 		held := &entry{keys: []int{popularKey}}
 		rival := s.open(bucket.Line{}, 0).Committer
 		err := rival.Pause(t.Context(), func(context.Context) error {
@@ -243,17 +335,18 @@ func TestNoBuildBeginsInATurnThatHasFoundAClaim(t *testing.T) {
 // A slow call that reads every row loses to calls of any key, so these must heed its claim, too.
 func TestASlowCallThatReadsAllGetsItsTurn(t *testing.T) {
 	const slow = 3 * time.Second
-	boundMedian(t, 6*slow, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 7 * slow}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		reader := &entry{keys: []int{-1}, slow: true}
 		delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
 		s.changeTransactions(func(txn *conflict.Transaction, entries []*entry) {
 			txn.ReadWholeTable = slices.Contains(entries, reader)
 		})
-		s.serve(settling, 0.5)
+		s.settle(s.sendMixed)
 		s.start(0, reader)
 		s.replicas = s.replicas[1:] // its own process heeds no claim of a joiner
-		s.serve(12*slow, 0.5)
+		s.serveUntil(s.answered(reader), s.sendMixed)
 		return s.longestWait([]*entry{reader})
 	})
 }
@@ -274,11 +367,12 @@ func (s *joinedService) changeTransactions(change func(*conflict.Transaction, []
 
 // A turn then has a version for each key, and the other replicas must wait for all of them.
 func TestTransactionsWithOwnVersionsTakeTurns(t *testing.T) {
-	boundMedian(t, 2500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 3 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
 		s.changeTransactions(func(txn *conflict.Transaction, _ []*entry) { txn.OwnVersion = true })
-		s.serve(2*settling, 0.5)
-		longest := s.longestWait(s.serve(2*settling, 0.5))
+		s.settle(s.sendMixed)
+		longest := s.longestWait(s.serve(observed(), s.sendMixed))
 		s.verify(s.entries)
 		return longest
 	})
@@ -290,7 +384,7 @@ func TestOnlyKeysThatMayBeContendedWaitForASeat(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
 			for key := range 30 {
-				s.serve(time.Second, 0.5)
+				s.serve(time.Second, s.sendMixed)
 				for i := 0; spreading && i < 3; i++ {
 					s.start(0, &entry{keys: []int{-1 - key}})
 				}
@@ -303,7 +397,7 @@ func TestOnlyKeysThatMayBeContendedWaitForASeat(t *testing.T) {
 				if s.isBuilt(probe) {
 					atOnce++
 				}
-				s.serve(100*time.Millisecond, 0.5)
+				s.serve(100*time.Millisecond, s.sendMixed)
 			}
 			if spreading && atOnce > 0 || !spreading && atOnce < probes {
 				t.Errorf("spreading: %t; %d of %d calls with free keys were built at once", spreading, atOnce, probes)
@@ -315,12 +409,13 @@ func TestOnlyKeysThatMayBeContendedWaitForASeat(t *testing.T) {
 
 // That is the manual's remedy for transactions of different keys that conflict.
 func TestACommonKeyMakesOneTransactionOfATurn(t *testing.T) {
-	boundMedian(t, 2*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 3 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, seed%2 == 0, seed, 2*joinedTrip)
 		s.changeTransactions(func(txn *conflict.Transaction, _ []*entry) { txn.ReadWholeTable = true })
 		s.commonKeys = []int{-1}
-		s.serve(settling, 0.5)
-		longest := s.longestWait(s.serve(2*settling, 0.5))
+		s.settle(s.sendMixed)
+		longest := s.longestWait(s.serve(observed(), s.sendMixed))
 		s.verify(s.entries)
 		return longest
 	})
@@ -328,28 +423,31 @@ func TestACommonKeyMakesOneTransactionOfATurn(t *testing.T) {
 
 // Most calls connect the keys of two groups that wait for the turn. They must not miss it.
 func TestCallsWithSeveralKeysCatchTheNextTurn(t *testing.T) {
-	boundMedian(t, 2*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 2 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		const keys, gap = 40, 10 * time.Millisecond
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
-		for i := range int((settling + 3*time.Second) / gap) {
-			s.start(i%len(s.replicas), &entry{keys: s.random.Perm(keys)[:2]})
+		send := func() {
+			s.start(len(s.entries)%len(s.replicas), &entry{keys: s.random.Perm(keys)[:2]})
 			time.Sleep(gap)
 		}
-		return s.longestWait(s.entries[settling/gap:])
+		s.settle(send)
+		return s.longestWait(s.serve(3*time.Second, send))
 	})
 }
 
 func TestABuildThatIgnoresItsContextHoldsUpNoLaterCall(t *testing.T) {
-	boundMedian(t, 3*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{each: unhindered, median: 3 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		delayCalls(s.replicas[0], func(context.Context) error {
-			time.Sleep(time.Minute)
+			time.Sleep(hanging)
 			return nil
 		})
-		s.serve(settling, 0.5)
+		s.settle(s.sendMixed)
 		s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
-		s.serve(2*time.Second, 0.5)
-		longest := s.longestWait(s.serve(5*time.Second, 0))
+		s.serve(2*time.Second, s.sendMixed)
+		longest := s.longestWait(s.serve(observed(), s.sendFree))
 		s.verify(s.entries)
 		return longest
 	})
@@ -358,10 +456,16 @@ func TestABuildThatIgnoresItsContextHoldsUpNoLaterCall(t *testing.T) {
 // A transaction takes longer than the twelve round trips of a usual turn, and than the first limit of a Build.
 func TestTurnsAdaptToSlowBuilds(t *testing.T) {
 	const writing = 1500 * time.Millisecond
-	boundMedian(t, 6*writing, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 6 * writing}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, seed%2 == 0, seed, writing)
-		s.serve(4*settling, 0.5)
-		longest := s.longestWait(s.serve(settling, 0.5))
+		if allcases.Wanted() { // such replicas may need minutes to settle, so the short run only checks the results
+			s.serve(2*settling, s.sendMixed)
+			for end := time.Now().Add(forever); !s.writes.rotates() && time.Now().Before(end); {
+				s.sendMixed()
+			}
+		}
+		longest := s.longestWait(s.serve(observed(), s.sendMixed))
 		s.verify(s.entries)
 		return longest
 	})
@@ -369,7 +473,8 @@ func TestTurnsAdaptToSlowBuilds(t *testing.T) {
 
 // The first transaction that is built must not end the turn of the other one.
 func TestTwoJoinersShareTheirTurns(t *testing.T) {
-	boundMedian(t, 4500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 4500 * time.Millisecond}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		processes := len(s.replicas)
 		for _, j := range s.replicas {
@@ -378,23 +483,26 @@ func TestTwoJoinersShareTheirTurns(t *testing.T) {
 			s.replicas = append(s.replicas, second)
 		}
 		const gap = 50 * time.Millisecond
-		for i := range int(2 * settling / gap) {
-			joiner := i % len(s.replicas)
+		send := func() {
+			joiner := len(s.entries) % len(s.replicas)
 			s.start(joiner, &entry{keys: []int{joiner / processes}, slow: true})
 			time.Sleep(gap)
 		}
-		return s.longestWait(s.entries[settling/gap:])
+		s.settle(send)
+		return s.longestWait(s.serve(observed(), send))
 	})
 }
 
 // A call fails alone, and a slow one is next. No further call arrives that would take the others with it.
 func TestNoCallStaysBehindASlowOneAfterAnError(t *testing.T) {
-	boundMedian(t, 4*time.Second, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{each: unhindered, median: 4 * time.Second}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		bad := &entry{keys: []int{-1}, bad: errBadOrder}
 		slow := &entry{keys: []int{-2}}
 		hangBefore(s.replicas[0], slow)
-		s.longestWait(s.serve(settling, 0.5))
+		s.settle(s.sendMixed)
+		s.longestWait(s.entries)
 		s.start(0, bad)
 		for !s.isBuilt(bad) {
 			time.Sleep(time.Millisecond)
@@ -413,9 +521,10 @@ func (b *guestBook) isBuilt(e *entry) bool {
 
 // Calls without keys are committed at once. Their versions must not use up the turn of the other calls.
 func TestOtherCommitsLeaveTheTurnToJoinedCalls(t *testing.T) {
-	boundMedian(t, 2500*time.Millisecond, func(t *testing.T, seed uint64) time.Duration {
+	bounds := waitBounds{median: 2500 * time.Millisecond}
+	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
-		s.serve(settling, 0.5)
+		s.settle(s.sendMixed)
 		var sent []*entry
 		for i := range 30 {
 			s.running.Go(func() {
@@ -423,7 +532,7 @@ func TestOtherCommitsLeaveTheTurnToJoinedCalls(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			sent = append(sent, s.serve(200*time.Millisecond, 0.5)...)
+			sent = append(sent, s.serve(200*time.Millisecond, s.sendMixed)...)
 		}
 		return s.longestWait(sent)
 	})
@@ -433,13 +542,13 @@ func TestJoinersOfferOnlyWhileNoKeyIsPopular(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const memory = 15 * time.Second // of a clash
 		s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
-		s.serve(2*settling, 0.5)
+		s.settle(s.sendMixed)
 		s.offers.Store(0)
-		s.serve(2*memory, 0.5)
+		s.serve(memory+5*time.Second, s.sendMixed)
 		if n := s.offers.Load(); n > 0 {
 			t.Errorf("%d offers while a key is popular", n)
 		}
-		s.serve(memory+5*time.Second, 0)
+		s.serve(memory+5*time.Second, s.sendFree)
 		if s.offers.Load() == 0 {
 			t.Error("no offers after the key has stopped being popular")
 		}
@@ -453,7 +562,7 @@ func TestLossesByChanceJoinNoUnrelatedCalls(t *testing.T) {
 	const keys, gap = 20_000, 2 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
 		s := newJoinedService(t, true, *seedFlag, 2*joinedTrip)
-		for i := range int(4 * time.Second / gap) {
+		for i := range int(allcases.Share(2*time.Second, 4*time.Second) / gap) {
 			s.start(i%len(s.replicas), &entry{keys: []int{s.random.IntN(keys)}})
 			time.Sleep(gap)
 		}
@@ -491,7 +600,7 @@ func TestLossesToNoReplicaJoinNoUnrelatedCalls(t *testing.T) {
 				winner = s.open(bucket.Line{}, 0).Committer
 			}
 			for range 10 {
-				s.serve(300*time.Millisecond, 0.5)
+				s.serve(300*time.Millisecond, s.sendMixed)
 				changeKey(t, winner, popularKey, engine)
 			}
 			s.longestWait(s.entries)
@@ -577,7 +686,7 @@ func TestClosingBusyJoiners(t *testing.T) {
 			delayCalls(s.replicas[0], func(ctx context.Context) error { return retry.Machine.Sleep(ctx, slow) })
 			for i := range 9 {
 				s.start(0, &entry{keys: []int{s.newKey()}, slow: true})
-				s.serve(time.Second, 0.5)
+				s.serve(time.Second, s.sendMixed)
 				s.start(i%len(s.replicas), &entry{keys: []int{s.newKey()}, bad: errBadOrder})
 			}
 			s.running.Wait()

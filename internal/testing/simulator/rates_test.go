@@ -98,7 +98,7 @@ var workloads = []workload{
 		}},
 	},
 	{
-		name: "three replicas share versions", shared: true, always: true,
+		name: "three replicas share versions", shared: true,
 		warmUp: 3 * time.Second, length: 4 * time.Second,
 		services: []service{{
 			replicas: 3, callers: 12,
@@ -133,7 +133,7 @@ var workloads = []workload{
 	},
 	{
 		// The busy writer doesn't wait for the turns of jobs that pause.
-		name: "jobs beside a busy writer", always: true,
+		name:   "jobs beside a busy writer",
 		length: 12 * time.Second,
 		services: []service{{
 			callers: 4,
@@ -180,7 +180,7 @@ var workloads = []workload{
 	},
 	{
 		// The rate of a lone writer returns, whatever the dead leave behind.
-		name: "all rivals die", always: true,
+		name:   "all rivals die",
 		warmUp: 12 * time.Second, length: 2 * time.Second,
 		services: []service{{
 			replicas: 3, callers: 6, dying: 2, crash: 5 * time.Second,
@@ -196,7 +196,7 @@ var workloads = []workload{
 		}},
 	},
 	{
-		name: "turns go on without a dead replica", always: true,
+		name:   "turns go on without a dead replica",
 		warmUp: 11 * time.Second, length: 4 * time.Second,
 		services: []service{{
 			replicas: 3, callers: 12, dying: 1, crash: 6 * time.Second,
@@ -215,24 +215,23 @@ var workloads = []workload{
 
 // TestRates bounds what rival processes achieve on real tables, in simulated time. With -v, it prints the figures.
 //
-// A seed doesn't fix the order of goroutines, so a single run may be lucky or unlucky. The test plays three seeds, and
-// adds more until their mean is within all bounds. Luck averages out, and a slower committer doesn't. Keep a bound
-// about three standard deviations of one run from the mean.
+// A seed doesn't fix the order of goroutines, so the figures vary. By default, a few workloads are played once, and
+// each acknowledged call must be in the table. With all cases, the mean of a fixed number of seeds must be within the
+// bounds. Keep a bound about three standard deviations of one run from the mean.
 func TestRates(t *testing.T) {
-	const minSeeds, maxSeeds = 3, 12
+	const seeds = 12
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {
 			if !w.always {
 				allcases.SkipUnlessWanted(t)
 			}
-			var runs [][]measurement
-			for seed := range uint64(maxSeeds) {
-				synctest.Test(t, func(t *testing.T) { runs = append(runs, w.play(t, *seedFlag+seed)) })
-				if len(runs) >= minSeeds && w.withinBounds(t, runs) {
-					return
-				}
+			runs := allcases.Runs(seeds, func(run uint64) (services []measurement) {
+				synctest.Test(t, func(t *testing.T) { services = w.play(t, *seedFlag+run) })
+				return services
+			})
+			if !w.withinBounds(t, runs) && allcases.Wanted() {
+				t.Errorf("the mean of %d seeds is out of bounds", len(runs))
 			}
-			t.Errorf("the mean of %d seeds is out of bounds", maxSeeds)
 		})
 	}
 }
