@@ -33,6 +33,7 @@ type storm struct {
 	upserts    bool              // of each process's own keys, instead of appends
 	oneFar     bool              // the first process is twice as far away
 	properties map[string]string // of the table; they override the defaults
+	seed       uint64            // of the pauses and the store's delays
 }
 
 // stormFigures are the result of a storm, or its goal.
@@ -47,6 +48,18 @@ func (f stormFigures) String() string {
 	round := func(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) }
 	return fmt.Sprintf("%.1f a second, p50 %v, p99 %v, worst %v, %.1f PUT or LIST and %.1f GET each",
 		f.perSecond, round(f.p50), round(f.p99), round(f.worst), f.writes, f.reads)
+}
+
+// medianFigures returns the median of each figure.
+func medianFigures(runs []stormFigures) stormFigures {
+	return stormFigures{
+		perSecond: allcases.Median(runs, func(f stormFigures) float64 { return f.perSecond }),
+		p50:       allcases.Median(runs, func(f stormFigures) time.Duration { return f.p50 }),
+		p99:       allcases.Median(runs, func(f stormFigures) time.Duration { return f.p99 }),
+		worst:     allcases.Median(runs, func(f stormFigures) time.Duration { return f.worst }),
+		writes:    allcases.Median(runs, func(f stormFigures) float64 { return f.writes }),
+		reads:     allcases.Median(runs, func(f stormFigures) float64 { return f.reads }),
+	}
 }
 
 func (f stormFigures) meets(goal stormFigures) bool {
@@ -76,7 +89,7 @@ func (s storm) open(ctx context.Context, b *bucket.Bucket, o deltaskip.Options) 
 		must(first.Append(ctx, rowsFrom(file*n, n, -1)))
 	}
 	for p := range s.processes {
-		line := bucket.Line{Trip: 50 * time.Millisecond, Seed: uint64(p)}
+		line := bucket.Line{Trip: 50 * time.Millisecond, Seed: s.seed<<16 + uint64(p)}
 		if s.oneFar && p == 0 {
 			line.Trip *= 2
 		}
@@ -114,7 +127,7 @@ func (s storm) run(t *testing.T) stormFigures {
 	for p, table := range tables {
 		processes.Go(func() {
 			defer table.Close()
-			random := rand.New(rand.NewPCG(1, uint64(p)))
+			random := rand.New(rand.NewPCG(1+s.seed, uint64(p)))
 			for n := int64(0); ; n++ {
 				if time.Sleep(time.Duration(random.ExpFloat64() * float64(s.pause))); time.Since(start) > s.length {
 					time.Sleep(5 * time.Second) // a collector that is closed would delay the last calls of others
@@ -174,8 +187,12 @@ func (s storm) verify(t *testing.T, b *bucket.Bucket, acknowledged int) {
 var longStorms = flag.Bool("long", false, "run the storms for their whole length")
 
 // TestStorms has the goals for many writers. With -v and -long it prints their figures.
+//
+// Random backoffs give a few runs a long worst wait. So one short run only checks the results and the counts of
+// requests, which vary little. With all cases, the medians of a fixed number of seeds must meet the whole goal.
 func TestStorms(t *testing.T) {
 	const ms, second = time.Millisecond, time.Second
+	const seeds = 9
 	unshared := map[string]string{conflict.SharedVersionsProperty: "false"}
 	for _, tt := range []struct {
 		name string
@@ -200,23 +217,22 @@ func TestStorms(t *testing.T) {
 			continue
 		}
 		t.Run(tt.name, func(t *testing.T) {
-			if !*longStorms && tt.processes > 1 {
+			switch {
+			case *longStorms, tt.processes == 1:
+			case allcases.Wanted():
 				tt.length /= 2
+			default:
+				tt.length = 10 * second
 			}
-			// Random backoffs give a few runs a long worst wait, so most runs have to meet the goal.
-			const maxMisses = 3
-			for hits, misses := 0, 0; hits <= misses; {
-				if misses == maxMisses {
-					t.Fatalf("the goal is %v", tt.goal)
-				}
-				var got stormFigures
+			runs := allcases.Runs(seeds, func(run uint64) (got stormFigures) {
+				tt.seed = run
 				synctest.Test(t, func(t *testing.T) { got = tt.run(t) })
 				t.Log(got)
-				if got.meets(tt.goal) {
-					hits++
-				} else {
-					misses++
-				}
+				return got
+			})
+			got := medianFigures(runs)
+			if allcases.Wanted() && !got.meets(tt.goal) || got.writes > tt.goal.writes || got.reads > tt.goal.reads {
+				t.Errorf("the medians are %v, and the goal is %v", got, tt.goal)
 			}
 		})
 	}

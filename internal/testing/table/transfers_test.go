@@ -15,6 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/commit/offerfile"
+	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -218,49 +220,58 @@ func TestLookupsInACrowdOfTransactionsWaitForCompany(t *testing.T) {
 }
 
 // The members of a shared version are checked against each other's files, which must not take a round trip each.
-// Chance decides who shares a version. About three runs in four have a large version that follows another at once.
+//
+// The last version announces a collector that is gone. So all processes offer at once, and their offers are stored long
+// before one of them takes over.
 func TestCollectorReadsTheFilesOfItsMembersAtOnce(t *testing.T) {
-	const members, runs = 5, 40
-	for range runs {
-		if fastestSharedVersion(t, members) <= members*storetest.Trip {
-			return
-		}
-	}
-	t.Errorf("no version with %d members or more took at most as many round trips", members)
-}
-
-// fastestSharedVersion lets some processes upsert. It returns the least time that a version with many members came
-// after the one before it.
-func fastestSharedVersion(t *testing.T, manyMembers int) time.Duration {
-	const processes, callsEach = 12, 4
-	shortest := time.Hour
+	const processes = 12
 	synctest.Test(t, func(t *testing.T) {
 		near := manyUsers(t, conflict.SharedVersionsProperty)
+		announced := openQuiet(t, near, deltaskip.Options{}).Head().Version + 1
+		firstListing := sync.OnceValue(time.Now)
+		firstWrite := sync.OnceValue(time.Now)
+		line := bucket.Line{Trip: storetest.Trip, Timing: bucket.Exact}
+		line.Sent = func(op bucket.Op, name string, _ int64) {
+			switch {
+			case op == bucket.List && name == offerfile.Dir:
+				firstListing()
+			case op == bucket.PutIfAbsent && name == deltalog.CommitName(announced+1):
+				firstWrite()
+			}
+		}
+		var tables []*deltaskip.Table
+		for range processes {
+			tables = append(tables, openQuiet(t, bucket.Over(near).Connect(line), deltaskip.Options{}))
+		}
+		const announcement = `{"commitInfo":{"timestamp":%d,"deltaskip.collecting":true}}`
+		text := fmt.Appendf(nil, announcement, time.Now().UnixMilli())
+		if err := near.PutIfAbsent(t.Context(), deltalog.CommitName(announced), text); err != nil {
+			t.Fatal(err)
+		}
+
 		var all sync.WaitGroup
-		for p := range processes {
-			table := openQuiet(t, storetest.Distant(near), deltaskip.Options{})
+		for p, table := range tables {
 			all.Go(func() {
-				for i := range callsEach { // no statistics tell these keys apart
-					rows := fmt.Sprintf(`[{"id":%d},{"id":%d}]`, -1-p-processes*i, 1000+p+processes*i)
-					if _, err := table.Upsert(t.Context(), rowsOf(t, rows, userRows.Field(0)), "id"); err != nil {
-						t.Error(err)
-					}
+				if err := table.Refresh(t.Context()); err != nil {
+					t.Error(err)
+				}
+				rows := fmt.Sprintf(`[{"id":%d},{"id":%d}]`, -1-p, 1000+p) // no statistics tell these keys apart
+				if _, err := table.Upsert(t.Context(), rowsOf(t, rows, userRows.Field(0)), "id"); err != nil {
+					t.Error(err)
 				}
 			})
 		}
 		all.Wait()
-		log := deltalog.Open(near, deltalog.Options{})
-		var before time.Time
-		for _, file := range must(log.Since(t.Context(), 0)) {
-			commit := must(log.Commit(t.Context(), file.Version))
-			at := conflict.InfoOf(commit).Timestamp
-			if shared := conflict.SharedVersionOf(commit); shared != nil && len(shared.Accepted) >= manyMembers {
-				shortest = min(shortest, at.Sub(before))
-			}
-			before = at
+
+		commit := must(deltalog.Open(near, deltalog.Options{}).Commit(t.Context(), announced+1))
+		if shared := conflict.SharedVersionOf(commit); shared == nil || len(shared.Accepted) != processes {
+			t.Fatalf("the version has %+v, want %d members", shared, processes)
+		}
+		const want = 3 // the listing, the offers, and their files
+		if trips := firstWrite().Sub(firstListing()) / storetest.Trip; trips != want {
+			t.Errorf("the collector took %d round trips before its write, want %d", trips, want)
 		}
 	})
-	return shortest
 }
 
 // A call that arrives while an earlier one waits for the interval gets into the same version.
