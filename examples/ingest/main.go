@@ -42,7 +42,8 @@ type results struct{ appends, deletes, aborts atomic.Int64 }
 // The deletes select ids below oldest. New rows have larger ids, as with timestamps and sequences.
 const oldest = 1_000_000
 
-// run creates a table, and lets writers append to it and one goroutine delete for the given time.
+// run creates a table, and lets writers append to it and one goroutine delete for the given time. Each of them
+// finishes at least one call.
 func run(ctx context.Context, o deltaskip.Options, writers int, duration time.Duration) (*results, error) {
 	dir, err := os.MkdirTemp("", "ingest-")
 	if err != nil {
@@ -66,46 +67,41 @@ func run(ctx context.Context, o deltaskip.Options, writers int, duration time.Du
 	}
 	defer job.Close()
 
-	ctx, cancel := context.WithTimeout(ctx, duration)
-	defer cancel()
+	deadline := time.Now().Add(duration)
+	var tasks errgroup.Group
+	repeat := func(step func() error) {
+		tasks.Go(func() error {
+			for {
+				if err := step(); err != nil || !time.Now().Before(deadline) {
+					return err
+				}
+			}
+		})
+	}
 	r := &results{}
 	var ids atomic.Int64
 	ids.Store(oldest)
-	var tasks errgroup.Group
 	for range writers {
-		tasks.Go(func() error {
-			for ctx.Err() == nil {
-				if err := appendFile(ctx, service, ids.Add(1000)-1000); err != nil {
-					return unlessDone(ctx, err)
-				}
+		repeat(func() error {
+			err := appendFile(ctx, service, ids.Add(1000)-1000)
+			if err == nil {
 				r.appends.Add(1)
 			}
-			return nil
+			return err
 		})
 	}
-	tasks.Go(func() error {
-		for ctx.Err() == nil {
-			err := deleteOld(ctx, job)
-			switch {
-			case err == nil:
-				r.deletes.Add(1)
-			case errors.Is(err, deltaskip.ErrConflict):
-				r.aborts.Add(1)
-			default:
-				return unlessDone(ctx, err)
-			}
+	repeat(func() error {
+		switch err := deleteOld(ctx, job); {
+		case err == nil:
+			r.deletes.Add(1)
+		case errors.Is(err, deltaskip.ErrConflict):
+			r.aborts.Add(1)
+		default:
+			return err
 		}
 		return nil
 	})
 	return r, tasks.Wait()
-}
-
-// unlessDone returns err, or nil if the time is over.
-func unlessDone(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
 }
 
 // appendFile adds a file with a thousand ids. It writes no data file: a real service does that first, with package

@@ -9,17 +9,15 @@ import (
 
 func TestBothModesIngest(t *testing.T) {
 	for _, likeDelta := range []bool{true, false} {
-		// A busy machine may need longer for the first append.
-		appended := false
-		for duration := 300 * time.Millisecond; !appended && duration < time.Minute; duration *= 2 {
-			r, err := run(t.Context(), deltaskip.Options{LikeDelta: likeDelta}, 4, duration)
-			if err != nil {
-				t.Fatal(err)
-			}
-			appended = r.appends.Load() > 0
+		const writers = 4
+		r, err := run(t.Context(), deltaskip.Options{LikeDelta: likeDelta}, writers, 100*time.Millisecond)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if !appended {
-			t.Errorf("like Delta %t: nothing was appended", likeDelta)
+		appends := r.appends.Load()
+		deletes := r.deletes.Load() + r.aborts.Load()
+		if appends < writers || deletes == 0 {
+			t.Errorf("like Delta %t: %d appends and %d attempts to delete", likeDelta, appends, deletes)
 		}
 	}
 }
