@@ -33,45 +33,44 @@ const (
 
 // TestReplicasKeepUpWithPopularKeys sends calls that don't wait for each other. With -v, it prints the figures.
 //
-// A seed doesn't fix the order of goroutines, so a single run may be lucky or unlucky. The test adds seeds until most
-// runs are within all bounds. It doesn't take their mean, which one slow start could dominate. Joiners that don't take
-// turns miss the 99th percentile in every run, by a factor of two or more.
+// By default, it plays the start of one deployment, and checks that each call is answered and has its effect once. With
+// all cases, it bounds the medians of several runs, because one slow start could dominate their mean. Joiners that
+// don't take turns miss the 99th percentile in every run, by a factor of two or more.
 func TestReplicasKeepUpWithPopularKeys(t *testing.T) {
-	const maxSeeds = 7
-	minSeeds := allcases.Share(1, 2)
+	const seeds = 7
 	deployments := []deployment{
-		{route: engineShared, settling: 10 * time.Second, length: 15 * time.Second},
 		{route: engineOwn, settling: 10 * time.Second, length: 15 * time.Second},
+		{route: engineShared, settling: 10 * time.Second, length: 15 * time.Second},
 		{route: tableOwn, settling: 10 * time.Second, length: 10 * time.Second},
 		// Replicas remember a clash for 15 seconds. If they then returned to offers, they would stall twice here.
 		{route: tableShared, settling: 15 * time.Second, length: 25 * time.Second},
 	}
-	for _, d := range allcases.Sample(2, deployments) {
+	for _, d := range allcases.Sample(len(deployments), deployments) {
 		d.load = load{replicas: 3, rate: 30, zipf: true}
 		d.rows = 2000
+		d.settling = allcases.Share(0, d.settling)
+		d.length = allcases.Share(8*time.Second, d.length)
 		t.Run("route="+d.route.name, func(t *testing.T) {
-			good := 0
-			for runs := 1; runs <= maxSeeds; runs++ {
-				d.seed = allcases.Seed() + uint64(runs-1)
-				if d.keepsUp(t) {
-					good++
-				}
-				if t.Failed() || runs >= minSeeds && 2*good > runs {
-					return
-				}
+			runs := allcases.Runs(seeds, func(run uint64) period {
+				d.seed = allcases.Seed() + run
+				p := d.simulate(t).period(0, d.length)
+				t.Logf("seed %d: served %.2f of the arrivals, p50 %.2f s, p99 %.2f s",
+					d.seed, p.shareServed(), p.percentile(50), p.percentile(99))
+				return p
+			})
+			if !allcases.Wanted() {
+				return
 			}
-			t.Errorf("only %d of %d runs have served >= %v, p50 <= %v s and p99 <= %v s",
-				good, maxSeeds, minServed, maxMedianWait, maxTailWait)
+			served := allcases.Median(runs, period.shareServed)
+			median := allcases.Median(runs, func(p period) float64 { return p.percentile(50) })
+			tail := allcases.Median(runs, func(p period) float64 { return p.percentile(99) })
+			if served < minServed || median > maxMedianWait || tail > maxTailWait {
+				t.Errorf("served %.2f, p50 %.2f s, p99 %.2f s; want at least %v, at most %v s and at most %v s",
+					served, median, tail, minServed, maxMedianWait, maxTailWait)
+			}
 		})
 	}
 }
 
-// keepsUp simulates one run, logs its figures, and reports whether all are within their bounds.
-func (d deployment) keepsUp(t *testing.T) bool {
-	p := d.simulate(t).period(0, d.length)
-	served := p.served / float64(len(p.waits))
-	median := p.percentile(50)
-	tail := p.percentile(99)
-	t.Logf("seed %d: served %.2f of the arrivals, p50 %.2f s, p99 %.2f s", d.seed, served, median, tail)
-	return served >= minServed && median <= maxMedianWait && tail <= maxTailWait
-}
+// shareServed returns the answers for each arrival.
+func (p period) shareServed() float64 { return p.served / float64(len(p.waits)) }
