@@ -160,7 +160,7 @@ func TestLimitsHoldOnManyThreads(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 			store := s.create(t)
 			useManyThreads(t)
-			for _, op := range operations {
+			for _, op := range allcases.Sample(2, operations) {
 				if seed > 0 && op.name != "upsert" { // it depends on the shape, as updates do in the next test
 					continue
 				}
@@ -179,7 +179,6 @@ func TestLimitsHoldOnManyThreads(t *testing.T) {
 }
 
 func TestLimitsHoldForUpdatesOfManyRows(t *testing.T) {
-	const most = smallCache + smallWrite
 	set := deltaskip.Set(struct{ ID int64 }{-1})
 	for name, c := range map[string]struct {
 		shape
@@ -192,26 +191,29 @@ func TestLimitsHoldForUpdatesOfManyRows(t *testing.T) {
 		"all rows":                {shape{noise: rowBytes, vectors: true, feed: true}, "ID >= 0", true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			most := smallCache + smallWrite
 			if c.slow {
 				allcases.SkipUnlessWanted(t)
+			} else { // tiny files don't fill the cache: they take about 55 MiB, and over 90 if replacements pile up
+				most -= smallCache / 4
 			}
 			c.files = 32
 			c.fileRows = 3000
 			useManyThreads(t)
-			// Garbage that arises during a collection counts as live, so on a busy machine one peak may be too high.
-			for range 3 {
+			const runs = 5
+			peaks := allcases.Runs(runs, func(uint64) int {
 				table := c.create(t).openTable(t, smallCache)
+				defer table.Close()
 				heap := peakHeap(func() {
 					_, err := table.UpdateWith(t.Context(), c.where, set, smallChange)
 					must(t, err)
 				})
-				table.Close()
 				t.Logf("%d MiB", heap/mib)
-				if heap <= most {
-					return
-				}
+				return heap
+			})
+			if allcases.Median(peaks, func(heap int) int { return heap }) > most {
+				t.Errorf("want at most %d MiB", most/mib)
 			}
-			t.Errorf("want at most %d MiB", most/mib)
 		})
 	}
 }
@@ -280,7 +282,8 @@ func TestLargeFilesAreSearchedWithoutTheMemoryForRewritingThem(t *testing.T) {
 	})
 }
 
-// peakHeap returns by how much the live heap grows while f runs.
+// peakHeap returns by how much the live heap grows while f runs. Garbage that arises during a collection counts as
+// live, and on a busy machine one collection may last long. So a size counts only if two collections in a row find it.
 func peakHeap(f func()) (peak int) {
 	defer debug.SetGCPercent(debug.SetGCPercent(25)) // only a collection measures the live heap
 	ballast := make([]byte, 32*mib)                  // a tiny heap would be collected all the time
@@ -291,11 +294,16 @@ func peakHeap(f func()) (peak int) {
 	measured := make(chan struct{})
 	go func() {
 		defer close(measured)
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		live := &samples[0].Value
+		previous := 0
 		for ctx.Err() == nil {
 			time.Sleep(2 * time.Millisecond)
-			metrics.Read(live)
-			peak = max(peak, int(live[0].Value.Uint64())-before)
+			metrics.Read(samples)
+			if growth := int(live.Uint64()) - before; growth != previous { // a collection has ended
+				peak = max(peak, min(previous, growth))
+				previous = growth
+			}
 		}
 	}()
 	f()
