@@ -141,8 +141,8 @@ func rowsOf(batch arrow.RecordBatch) []row {
 	return list
 }
 
-// checkFiles fails the test if the store has a file that no commit names.
-func checkFiles(t testing.TB, store logstore.Store) {
+// checkFiles fails the test if the store has a file that no commit names, other than the spare ones.
+func checkFiles(t testing.TB, store logstore.Store, spare ...string) {
 	t.Helper()
 	named := map[string]bool{}
 	for e, err := range store.List(t.Context(), "_delta_log", "") {
@@ -160,7 +160,7 @@ func checkFiles(t testing.TB, store logstore.Store) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !named[e.Name] {
+		if !named[e.Name] && !slices.Contains(spare, e.Name) {
 			t.Errorf("%s was left behind", e.Name)
 		}
 	}

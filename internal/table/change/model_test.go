@@ -2,10 +2,13 @@ package change_test
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime/pprof"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -17,6 +20,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -87,8 +91,9 @@ func TestSharedVersionsEqualCallsInOrder(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			store := strictStore{&storetest.Mem{}}
 			var calls []*modelCall
-			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed, 0) })
-			checkShared(t, store, calls)
+			var spare []string
+			synctest.Test(t, func(t *testing.T) { calls, spare = playShared(t, store, seed, 0) })
+			checkShared(t, store, calls, spare)
 		})
 	}
 }
@@ -104,8 +109,9 @@ func TestSharedVersionsOfLargeFiles(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			store := strictStore{&storetest.Mem{}}
 			var calls []*modelCall
-			synctest.Test(t, func(t *testing.T) { calls = playShared(t, store, seed, 4) })
-			checkShared(t, store, calls)
+			var spare []string
+			synctest.Test(t, func(t *testing.T) { calls, spare = playShared(t, store, seed, 4) })
+			checkShared(t, store, calls, spare)
 			if !slices.ContainsFunc(calls, func(c *modelCall) bool {
 				return c.result.RowsUpdated > 0 && c.result.FilesAdded == c.result.FilesRewritten
 			}) {
@@ -116,8 +122,8 @@ func TestSharedVersionsOfLargeFiles(t *testing.T) {
 }
 
 // playShared makes the calls, on a table that begins with some large files. The bits of the seed choose the table's
-// features.
-func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int64) []*modelCall {
+// features. spare has the files of deletion vectors that compactions wrote. They leave unused ones to a vacuum.
+func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int64) (_ []*modelCall, spare []string) {
 	d := ways[[]string{"vectors", "rewriting"}[seed%2]]
 	feeds, plain := seed&2 != 0, seed&4 != 0
 	if feeds {
@@ -141,12 +147,24 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 	if seed&8 != 0 {
 		o.MaxCacheBytes = -1
 	}
+	var mu sync.Mutex // guards spare
+	slowly := func(c storetest.Call) storetest.Fault {
+		time.Sleep(10 * time.Millisecond)
+		if c.Op != storetest.PutIfAbsent || !strings.Contains(c.Name, "deletion_vector_") {
+			return nil
+		}
+		return func(ctx context.Context, do func() error) error {
+			if phase, _ := pprof.Label(ctx, "deltaskip.phase"); phase == labels.Compact {
+				mu.Lock()
+				spare = append(spare, c.Name)
+				mu.Unlock()
+			}
+			return do()
+		}
+	}
 	var tables []*deltaskip.Table
 	for range 2 {
-		table, err := deltaskip.Open(t.Context(), storetest.Faulty(store, func(storetest.Call) storetest.Fault {
-			time.Sleep(10 * time.Millisecond)
-			return nil
-		}), o)
+		table, err := deltaskip.Open(t.Context(), storetest.Faulty(store, slowly), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,11 +202,11 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 	for _, table := range tables {
 		table.Close()
 	}
-	return append(calls, earlier...)
+	return append(calls, earlier...), spare
 }
 
 // checkShared compares the answers, the change data and the table with the model.
-func checkShared(t *testing.T, store logstore.Store, calls []*modelCall) {
+func checkShared(t *testing.T, store logstore.Store, calls []*modelCall, spare []string) {
 	// A call that committed nothing saw its version complete.
 	place := func(c *modelCall) int64 { return 2*c.result.Version + 1 - min(c.result.Committed.Version, 1) }
 	slices.SortFunc(calls, func(a, b *modelCall) int {
@@ -214,7 +232,7 @@ func checkShared(t *testing.T, store logstore.Store, calls []*modelCall) {
 		sorted(flat()); !slices.Equal(got, want) || shared < 3 {
 		t.Errorf("the table has %v, want %v; at most %d other calls shared a version", got, want, shared)
 	}
-	checkFiles(t, store)
+	checkFiles(t, store, spare...)
 }
 
 // checkChangeData checks that change data leads from some rows to others, and that its updates come in pairs.
