@@ -29,23 +29,12 @@ func shareOfSeeds(few uint64) (all []uint64) {
 func TestNamesDoNotMatterWithoutVectorsAndEscapes(t *testing.T) {
 	for _, seed := range shareOfSeeds(2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			// The order of goroutines decides a few requests. So each step only needs one outcome under both names.
-			const tries = 20
-			var exact, unknown [steps][]string
-			differs := func(step int) bool {
-				isShared := func(outcome string) bool { return slices.Contains(unknown[step], outcome) }
-				return !slices.ContainsFunc(exact[step], isShared)
-			}
-			for step, try := 0, 0; step < steps; {
-				if !differs(step) {
-					step++
-					continue
+			exact := runPlain(t, seed, exactEngine)
+			unknown := runPlain(t, seed, unknownEngine)
+			for step := range steps {
+				if diff := cmp.Diff(exact[step], unknown[step]); diff != "" {
+					t.Fatalf("step %d (-exact +unknown):\n%s", step, diff)
 				}
-				if try++; try > tries {
-					t.Fatalf("step %d (-exact +unknown):\n%s", step, cmp.Diff(exact[step][0], unknown[step][0]))
-				}
-				runPlain(t, seed, exactEngine, &exact)
-				runPlain(t, seed, unknownEngine, &unknown)
 			}
 		})
 	}
@@ -53,8 +42,8 @@ func TestNamesDoNotMatterWithoutVectorsAndEscapes(t *testing.T) {
 
 const steps = 20
 
-// runPlain runs random steps beside another engine. It appends the result and the requests of each to its outcomes.
-func runPlain(t *testing.T, seed uint64, engine string, outcomes *[steps][]string) {
+// runPlain runs random steps beside another engine. It returns the result and the requests of each.
+func runPlain(t *testing.T, seed uint64, engine string) (outcomes [steps][]string) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		tb := newTable(t, r.IntN(3) == 0) // the feature alone must cost no request
@@ -74,10 +63,12 @@ func runPlain(t *testing.T, seed uint64, engine string, outcomes *[steps][]strin
 				}
 			}
 			slices.Sort(requests)
+			requests = slices.Compact(requests) // the order of goroutines decides whether concurrent readers share one
 			result := fmt.Sprintln(err, "files:", len(tb.files(tb.version())), "round trips:", trips)
-			outcomes[i] = append(outcomes[i], result+strings.Join(requests, "\n"))
+			outcomes[i] = append(requests, result)
 		}
 	})
+	return outcomes
 }
 
 // plainStep lets the other engine work, and returns a call of this library.
