@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -95,7 +96,7 @@ func nearbyFile(rng *rand.Rand, columns []*schema.Column) (testFile, []fileFacts
 func TestLongORs(t *testing.T) {
 	names := []string{"p", "ps", "by", "sh", "l", "d", "f", "e", "s", "dt", "ts", "bo"}
 	searched, indexed, merged := 0, 0, 0
-	property := func(t *rapid.T) {
+	rapid.Check(t, func(t *rapid.T) {
 		picked := rapid.SliceOfNDistinct(rapid.SampledFrom(names), 3, 3, rapid.ID).Draw(t, "columns")
 		var columns []*schema.Column
 		for _, name := range append(picked, "i", "i2") {
@@ -166,14 +167,11 @@ func TestLongORs(t *testing.T) {
 				}
 			}
 		}
+	})
+	t.Logf("%d programs had a batch, %d an index, and %d a merged step", searched, indexed, merged)
+	if min(searched, indexed, merged) == 0 && allcases.Wanted() { // the few cases of a short run may lack a form
+		t.Error("want some of each")
 	}
-	for range 20 { // a short run may miss one of the three forms
-		rapid.Check(t, property)
-		if searched > 0 && indexed > 0 && merged > 0 {
-			return
-		}
-	}
-	t.Errorf("%d programs had a batch, %d an index, and %d a merged step: want some of each", searched, indexed, merged)
 }
 
 // A thousand alternatives must not be tried one by one, in any chunk of a batch. Invariants 2 and 6.
