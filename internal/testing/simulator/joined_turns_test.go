@@ -335,7 +335,7 @@ func TestNoBuildBeginsInATurnThatHasFoundAClaim(t *testing.T) {
 // A slow call that reads every row loses to calls of any key, so these must heed its claim, too.
 func TestASlowCallThatReadsAllGetsItsTurn(t *testing.T) {
 	const slow = 3 * time.Second
-	bounds := waitBounds{median: 7 * slow}
+	bounds := waitBounds{median: 6 * slow}
 	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, true, seed, 2*joinedTrip)
 		reader := &entry{keys: []int{-1}, slow: true}
