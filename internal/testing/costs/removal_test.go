@@ -31,8 +31,9 @@ import (
 
 // This file tests the calls that select too many files to hold their whole adds.
 
-// manyFiles is enough for more than one part of a selection, even without one of the partitions.
-var manyFiles = allcases.Share(fileindex.PartFiles*4/3, 3*fileindex.PartFiles)
+// manyFiles is enough for more than one part of a selection, even without one of the partitions. A part ends only
+// between batches, and a batch of a commit has half as many files as a part.
+var manyFiles = allcases.Share(fileindex.PartFiles*3/2+1000, 3*fileindex.PartFiles)
 
 type dayRow struct {
 	ID   int64  `delta:"id"`
