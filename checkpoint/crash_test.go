@@ -104,7 +104,10 @@ func TestCheckpointsThatAreKilled(t *testing.T) {
 			}
 			t.Logf("calls: %v", whole.Calls)
 			for i, c := range whole.Calls {
-				if i == 0 || c.Op != crash.Write || whole.Calls[i-1].Op != crash.Write {
+				if i > 0 && c.Op == crash.Write && whole.Calls[i-1].Op == crash.Write {
+					continue
+				}
+				if allcases.Includes(3, i) {
 					if r := killCheckpoint(t, name, i+1); !r.Killed {
 						t.Errorf("there is no call %d", i+1)
 					}

@@ -217,7 +217,7 @@ func TestReadAddsBetweenTombstones(t *testing.T) {
 	add := group("path", str, "tags", arrow.MapOf(str, str), "stats", str, "stats_parsed", parsed)
 	columns := group("add", add, "remove", group("path", str))
 	encodings := []parquet.Encoding{parquet.Encodings.Plain, parquet.Encodings.DeltaByteArray}
-	for seed := range uint64(12) {
+	for seed := range allcases.Share[uint64](3, 12) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 8))
 			store := byArrow(t, storeWith(t, parquetFile(t, columns, mixedRows(rnd))), 200+rnd.Int64N(500),

@@ -125,7 +125,7 @@ func TestDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	steps := allcases.Share(300, 1500)
+	steps := allcases.Share(100, 1500)
 	for i := 0; i < len(good); i += 1 + len(good)/steps {
 		bad := bytes.Clone(good)
 		bad[i] ^= byte(1 << (i % 8))

@@ -23,7 +23,7 @@ import (
 // TestDistantFilesGiveTheSameAnswers reads checkpoints of every form as near files, and as distant ones whose ranges
 // are planned or streamed.
 func TestDistantFilesGiveTheSameAnswers(t *testing.T) {
-	adds := testAdds(rand.New(rand.NewPCG(5, 6)), 3000)
+	adds := testAdds(rand.New(rand.NewPCG(5, 6)), allcases.Share(1200, 3000))
 	for name, o := range map[string]checkpoint.WriteOptions{
 		"struct":        {Stats: checkpoint.StatsAsStruct, RowGroupRows: 700},
 		"json":          {Stats: checkpoint.StatsAsJSON},

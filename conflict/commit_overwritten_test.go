@@ -81,7 +81,7 @@ func (s *sighted) Observe(_ context.Context, e Event) {
 // was reported as overwritten.
 func TestOverwrittenCommitsAreReported(t *testing.T) {
 	lost := 0
-	seeds := allcases.Share[uint64](3, 12)
+	seeds := allcases.Share[uint64](2, 12)
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
 			var store logstore.Store = shared{newTable(t)}

@@ -72,6 +72,7 @@ func TestCommittersTakeTurns(t *testing.T) {
 		if !allcases.Wanted() && (tt.committers > 8 || tt.lasting == time.Minute) { // simulating them takes a while
 			continue
 		}
+		tt.lasting /= allcases.Share[time.Duration](3, 1)
 		t.Run(fmt.Sprintf("committers=%d/way=%s/work=%s", tt.committers, tt.way, tt.work), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := farStore{newTable(t), tt.way}

@@ -371,7 +371,7 @@ func TestOffDoesNotLookAtStatistics(t *testing.T) {
 func TestRowLevelCorpus(t *testing.T) {
 	names := corpus.Glob(t, "conflicts", "*", "txn.json")
 	checked, merged := 0, 0
-	for _, name := range names {
+	for _, name := range allcases.Sample(4, names) {
 		var s scenario
 		data, err := os.ReadFile(name)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/value/civil"
 )
 
@@ -32,7 +33,7 @@ func TestPartitionsCountInBothReleases(t *testing.T) {
 				"SQL":      {{SQL: sql}},
 				"prepared": {mustPrepare(t, txn.Metadata, sql).With()},
 			}
-			for id := range 100 {
+			for id := range allcases.Share(20, 100) {
 				reads["many"] = append(reads["many"], Read{SQL: fmt.Sprintf("%s AND id = %d", sql, id)})
 			}
 			for name, list := range reads {

@@ -60,7 +60,7 @@ func failEachRead(t *testing.T, table *testTable, job step) {
 			t.Fatalf("the job deletes %s on a healthy store", name)
 		}
 	}
-	for _, r := range healthy.seen {
+	for _, r := range allcases.Sample(4, healthy.seen) {
 		failures := []error{&net.OpError{Op: "read", Err: errors.New("no route")}}
 		if r.op != storetest.ReadAt || allcases.Wanted() { // a denial usually comes when the file is opened
 			failures = append(failures, logstore.ErrDenied)

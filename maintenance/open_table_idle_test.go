@@ -52,7 +52,7 @@ func TestCallsBesideACleanUp(t *testing.T) {
 		"compaction":  writers["compaction"].write,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for n, reached := int64(1), true; reached; n += allcases.Share[int64](4, 1) {
+			for n, reached := int64(1), true; reached; n += allcases.Share[int64](8, 1) {
 				synctest.Test(t, func(t *testing.T) { reached = cleanUpBefore(t, n, call) })
 			}
 		})

@@ -48,7 +48,7 @@ func tryShortLogs(t *testing.T, family logFamily, steps ...string) {
 	checkpoints := allcases.Share(2, 3)
 	for retained := 1; retained <= checkpoints; retained++ {
 		h := newHistory(t, family, checkpoints+1, retained)
-		for _, forms := range h.logs() {
+		for _, forms := range allcases.Sample(4, h.logs()) {
 			if err := h.try(forms, steps); err != nil {
 				t.Fatalf("checkpoints %q, retained from version %d: %v", namesOfForms(forms), retained, err)
 			}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -152,16 +154,20 @@ func compared(t *testing.T, script string) (table *testTable, result string) {
 
 // Invariant 7.
 func TestComparisons(t *testing.T) {
+	steps := slices.Sorted(maps.Keys(irreversibleSteps))
 	for _, row := range comparisons {
-		for _, script := range row.scripts {
-			for name, step := range irreversibleSteps {
+		for i, script := range row.scripts {
+			for j, name := range steps {
+				if !allcases.Includes(len(steps), i+j) {
+					continue
+				}
 				t.Run(row.name+"/"+script+"/"+name, func(t *testing.T) {
 					table, got := compared(t, script)
 					if got != row.want {
 						t.Fatalf("%s, want %s\n%s", got, row.want, table.names())
 					}
 					before := table.names()
-					found, err := step(t.Context(), table)
+					found, err := irreversibleSteps[name](t.Context(), table)
 					if got == undecided {
 						if !errors.Is(err, deltalog.ErrMismatch) || table.names() != before || !table.has("f1") {
 							t.Errorf("%v\n%s", err, table.names())
@@ -204,7 +210,8 @@ func (t *testTable) wantHealed() {
 }
 
 func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
-	for _, script := range []string{
+	steps := slices.Sorted(maps.Keys(irreversibleSteps))
+	for i, script := range []string{
 		"sum copy missizedRemove",    // the next checksum file gets a wrong size
 		"sum commit sum copy loseV2", // one of two checkpoints of a version
 		"copy add.path",
@@ -215,7 +222,10 @@ func TestOneBadFileOfTheLogLosesNothing(t *testing.T) {
 		"sum copy add.size",
 		"copy expire commit copy add.stats",
 	} {
-		for step := range irreversibleSteps {
+		for j, step := range steps {
+			if !allcases.Includes(len(steps), i+j) {
+				continue
+			}
 			t.Run(script+"/"+step, func(t *testing.T) {
 				table := scriptedTable(t, script)
 				table.expireAll()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // repeatingForms make an integer of the integer @, and use it more than once.
@@ -51,7 +53,7 @@ func wantTooLarge(t *testing.T, sql string) {
 // A long constant makes each copy expensive, so these cases reach the limit with few nodes.
 func TestEachRepeatedOperandCounts(t *testing.T) {
 	core := "length(s || '" + strings.Repeat("x", 20_000) + "')"
-	for _, form := range repeatingForms {
+	for _, form := range allcases.Sample(4, repeatingForms) {
 		if _, err := parseAndBind(t, nestedIn(form, core, 3)); err != nil {
 			t.Errorf("%s: %.200v", form, err)
 		}
@@ -61,7 +63,7 @@ func TestEachRepeatedOperandCounts(t *testing.T) {
 
 func TestRandomNestsOfRepeatedOperandsAreRefused(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for range 8 {
+	for range allcases.Share(2, 8) {
 		sql := "i"
 		for range 25 + rng.IntN(20) {
 			sql = nestedIn(repeatingForms[rng.IntN(len(repeatingForms))], sql, 1)

@@ -175,7 +175,7 @@ func newLaneCheck(t *testing.T) *laneCheck {
 // Invariant 3, for each form on each type.
 func TestLanesEqualTheScalarEvaluatorForEachForm(t *testing.T) {
 	k := newLaneCheck(t)
-	for _, sql := range expressions.Each() {
+	for _, sql := range allcases.Sample(3, expressions.Each()) {
 		for round := range allcases.Share(2, 12) {
 			env := k.randomEnv()
 			e, _ := expressions.Bind(sql, env)
@@ -188,7 +188,7 @@ func TestLanesEqualTheScalarEvaluatorForEachForm(t *testing.T) {
 // Invariant 3, for nested forms with constants.
 func TestLanesEqualTheScalarEvaluator(t *testing.T) {
 	k := newLaneCheck(t)
-	for range allcases.Share(3000, 30_000) {
+	for range allcases.Share(800, 30_000) {
 		env := k.randomEnv()
 		e, ok := expressions.Bind(expressions.Draw(k.rng, 1+k.rng.IntN(3)), env)
 		if !ok {
@@ -204,7 +204,7 @@ func TestLanesEqualTheScalarEvaluator(t *testing.T) {
 func TestLanesDecideMostUsualFiles(t *testing.T) {
 	k := newLaneCheck(t)
 	env := predicate.Env{Zone: time.UTC}
-	for _, sql := range expressions.Each() {
+	for _, sql := range allcases.Sample(4, expressions.Each()) {
 		e, _ := expressions.Bind(sql, env)
 		if call, ok := e.(*predicate.Call); ok && call.Args[0].Type().Kind == schema.Boolean {
 			continue // the scalar evaluator tries both values

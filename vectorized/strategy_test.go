@@ -12,6 +12,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -144,7 +145,7 @@ func TestForcedStrategiesEqualTheReference(t *testing.T) {
 		tested |= tt.forced
 		t.Run(tt.forced.String(), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(tt.forced), 1))
-			for _, r := range tt.reads {
+			for _, r := range allcases.Sample(4, tt.reads) {
 				p := mustCompile(t, Options{}, randomReads(rng, r.format, r.n)...)
 				for _, n := range []int{63, chunkFiles + 65} {
 					b := randomBatch(rng, p, n, tt.forced.has(byCodes))

@@ -17,10 +17,11 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-var oldFiles = flag.Int("files", 2000, "TestLargeTable begins with so many files")
+var oldFiles = flag.Int("files", allcases.Share(500, 2000), "TestLargeTable begins with so many files")
 
 // oldFile returns an add as the service's own compactions leave it. Its ids are negative, and its file has no data.
 func oldFile(n int) *action.Add {
@@ -72,7 +73,7 @@ func TestLargeTable(t *testing.T) {
 	sent := &tally{visits: visits{}}
 	check(t, sent.load(t.Context(), s, int64(*oldFiles)))
 	began := time.Now()
-	merges := max(*oldFiles/50, 20*callers)
+	merges := max(*oldFiles/50, allcases.Share(10, 20)*callers)
 	check(t, sent.visit(t.Context(), s, merges/callers, int64(*oldFiles)))
 	t.Logf("%d MERGEs took %v, up to version %d", merges, time.Since(began), s.committer.Head().Version)
 	s.maintainer.background.Wait()

@@ -18,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/internal/testing/parquettest"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -137,7 +138,10 @@ func TestQueriesInOneScanGetTheAnswersOfOneScanEach(t *testing.T) {
 		flags := strings.Fields("--adds 300 --columns 4 --partitions 5 " + shape)
 		mustRun(t, append([]string{"gen", table}, flags...)...)
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
-		for _, flag := range []string{"--workers=3", "--verdict", "--count", "--first"} {
+		for i, flag := range []string{"--workers=3", "--verdict", "--count", "--first"} {
+			if !allcases.Includes(2, seed+i) {
+				continue
+			}
 			var predicates, input []string
 			for i := range queries {
 				predicates = append(predicates, randomQuery(random, 2))
@@ -254,13 +258,15 @@ func heldWhileWriting(t *testing.T, args []string) (most int64) {
 }
 
 func TestLongLists(t *testing.T) {
-	const few, many = 5000, 15_000
+	const few = 4500
 	small := tableOfLongPaths(t, few)
-	large := tableOfLongPaths(t, many)
 
 	t.Run("hold no more memory", func(t *testing.T) {
+		const many = 3 * few
+		large := tableOfLongPaths(t, many)
+		commands := append(sortedLists(t), []string{"files", "--where", "id >= 0"})
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // each worker reads ahead
-		for _, command := range append(sortedLists(t), []string{"files", "--where", "id >= 0"}) {
+		for _, command := range allcases.Sample(3, commands) {
 			growth := heldWhileWriting(t, append(command, large)) - heldWhileWriting(t, append(command, small))
 			if perFile := growth / (many - few); perFile > longPathBytes/4 {
 				t.Errorf("%q holds %d bytes for each further file", command, perFile)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
 	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 const (
@@ -59,7 +60,7 @@ func TestRealMessages(t *testing.T) {
 		if m.Winner == "CREATE TABLE" {
 			want = 0
 		}
-		for later := range int64(3) {
+		for later := range allcases.Share[int64](2, 3) {
 			if later > 0 {
 				writeCommit(t, table, 2+later, lines(info("WRITE", `"isBlindAppend":true`, `"readVersion":1`),
 					siteAdd(fmt.Sprint("site=z/", later), "z", 500, 599)))

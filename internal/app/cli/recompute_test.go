@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 func TestVerifyNamesARepairThatWorks(t *testing.T) {
@@ -17,7 +18,7 @@ func TestVerifyNamesARepairThatWorks(t *testing.T) {
 		"plain":       "",
 		"change data": withVectors + " --property delta.enableChangeDataFeed=true",
 	} {
-		for _, f := range falsehoods {
+		for _, f := range allcases.Sample(4, falsehoods) {
 			t.Run(name+"/"+f.to, func(t *testing.T) {
 				s := newVerifiedTable(t, flags)
 				want := sortedLines(s.run("read t --json", exitDone))

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSparksUpdates(t *testing.T) {
-	updates.Run(t, "../../..", func(t *testing.T, c updates.Case) error {
+	updates.Run(t, "../../..", updates.ByCommand, func(t *testing.T, c updates.Case) error {
 		run := func(flag string) (problem string, code int) {
 			_, problem, code = atTerminal(t.Context(), nil,
 				"update", c.Dir, "--where", c.Where, "--set-expr", c.Set, "--zone", c.Zone, "--verbatim", flag)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 // A modelRow has the values of a row. Fields have names such as "s.a", and "s" has a value unless the struct
@@ -251,8 +253,7 @@ func (m *upsertModel) check(s sandbox) {
 }
 
 func TestUpsertGivesTheSameRowsFromEachFormat(t *testing.T) {
-	const seeds = 30
-	for seed := range uint64(seeds) {
+	for seed := range allcases.Share[uint64](4, 30) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			drawUpsert(rand.New(rand.NewPCG(seed, 0))).check(newSandbox(t, nil))
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/diagnose"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 const (
@@ -70,8 +71,11 @@ var falsehoods = []struct{ from, to, says string }{
 }
 
 func TestVerifyFindsFalsehoods(t *testing.T) {
-	for _, without := range []string{"Json", "Struct"} {
-		for _, f := range falsehoods {
+	for i, without := range []string{"Json", "Struct"} {
+		for j, f := range falsehoods {
+			if !allcases.Includes(2, i+j) {
+				continue
+			}
 			t.Run(without+"/"+f.to, func(t *testing.T) {
 				s := newVerifiedTable(t, "--property delta.checkpoint.writeStatsAs"+without+"=false")
 				s.run("stats t --verify", exitDone, "checked 2 of 2 files (100 %), with 4 rows", "agree with the rows")

@@ -16,6 +16,7 @@ import (
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/clustering"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -301,7 +302,7 @@ func randomSpans(t *testing.T, seed uint64, files, values int) *deltalog.Snapsho
 // The table has more files than a sample, so most bounds lie between two cuts. Invariant 1.
 func TestWindowsChangeNoResult(t *testing.T) {
 	const files = 20_001
-	for _, values := range []int{1, 30, 1e9} {
+	for _, values := range allcases.Share([]int{30}, []int{1, 30, 1e9}) {
 		table := randomSpans(t, uint64(values), files, values)
 		want := measure(t, table, clustering.Options{})
 		got := measure(t, table, clustering.Options{MaxBytes: 12 * files})

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -106,8 +107,11 @@ var rivals = []struct {
 // Invariants 1 and 2.
 func TestRivalsLoseNothing(t *testing.T) {
 	for _, rival := range rivals {
-		for _, at := range moments {
-			for _, more := range []string{rowTracking, "isolationLevel=WriteSerializable"} {
+		for i, at := range moments {
+			for j, more := range []string{rowTracking, "isolationLevel=WriteSerializable"} {
+				if !allcases.Includes(2, i+j) {
+					continue
+				}
 				t.Run(fmt.Sprintf("%s/%s/%s", rival.name, at, more), func(t *testing.T) {
 					f := newFixture(t, 3, properties(vectors, mapped, "enableTypeWidening=true", more))
 					f.lowerMaximum(1)

@@ -75,7 +75,7 @@ func randomTable(t *testing.T, random randomrows.Source) fixture {
 
 // Invariant 5 of package verify.
 func TestStatisticsAreThoseOfTheWriter(t *testing.T) {
-	for seed := range allcases.Share[uint64](60, 400) {
+	for seed := range allcases.Share[uint64](25, 400) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			f := randomTable(t, randomrows.New(seed))
 			want := f.adds()[0].Stats

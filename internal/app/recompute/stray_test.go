@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/log/strays"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -196,8 +198,12 @@ var routes = map[string]func(strayed, *deltaskip.Table) error{
 
 func TestNoRouteReusesAFileBeforeTheCheckpointOfAStrayRemove(t *testing.T) {
 	for route, run := range routes {
-		for name, form := range strayForms {
-			for _, dataChange := range []bool{false, true} {
+		for i, name := range slices.Sorted(maps.Keys(strayForms)) {
+			form := strayForms[name]
+			for j, dataChange := range []bool{false, true} {
+				if !allcases.Includes(2, i+j) {
+					continue
+				}
 				t.Run(fmt.Sprintf("%s/%s/dataChange=%t", route, name, dataChange), func(t *testing.T) {
 					f := newStrayed(t)
 					warm := f.open()

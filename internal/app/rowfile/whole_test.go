@@ -14,6 +14,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/heap"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
@@ -27,17 +28,18 @@ func TestUpsertBytesBoundTheLiveHeap(t *testing.T) {
 	const bufferBytes = 8 << 20 // of the files that are read and written, which aren't counted
 	vectors := map[string]string{"delta.enableDeletionVectors": "true"}
 	tracked := map[string]string{"delta.enableRowTracking": "true", "delta.enableChangeDataFeed": "true"}
-	for name, tt := range map[string]struct {
+	for _, tt := range allcases.Sample(3, []struct {
+		name       string
 		columns    string
 		keys       []string
 		properties map[string]string
 	}{
-		"number":                  {"id long, v long", []string{"id"}, nil},
-		"text":                    {"id string, v long", []string{"id"}, nil},
-		"pair with vectors":       {"shop long, id string", []string{"shop", "id"}, vectors},
-		"row ids and change data": {"id long, v long", []string{"id"}, tracked},
-	} {
-		t.Run(name, func(t *testing.T) {
+		{"number", "id long, v long", []string{"id"}, nil},
+		{"text", "id string, v long", []string{"id"}, nil},
+		{"pair with vectors", "shop long, id string", []string{"shop", "id"}, vectors},
+		{"row ids and change data", "id long, v long", []string{"id"}, tracked},
+	}) {
+		t.Run(tt.name, func(t *testing.T) {
 			disk, err := logstore.OpenLocal(t.TempDir())
 			if err != nil {
 				t.Fatal(err)

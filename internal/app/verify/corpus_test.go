@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/corpus"
 	"github.com/deltaskip/deltaskip/logstore"
 )
@@ -52,8 +53,10 @@ func checkTablesIn(t *testing.T, root string) {
 			return err
 		}
 		tables++
-		dir := filepath.Dir(path)
-		t.Run(corpus.Name(dir), func(t *testing.T) { checkTable(t, dir) })
+		if allcases.Includes(4, tables) {
+			dir := filepath.Dir(path)
+			t.Run(corpus.Name(dir), func(t *testing.T) { checkTable(t, dir) })
+		}
 		return fs.SkipDir
 	})
 	if err != nil || tables == 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 )
 
 func TestScansShareTheKeysOfAColumn(t *testing.T) {
@@ -20,7 +21,7 @@ func TestScansShareTheKeysOfAColumn(t *testing.T) {
 				checkKeptKeys(t, c.chunks[0], colstats.Demand{Column: column, Bounds: true, Nulls: true})
 				f.columns[column] = c.WithoutTree()
 			}
-			for range 20 {
+			for range allcases.Share(5, 20) {
 				const reference = false
 				f.compare(t, table, k.predicate(r), reference)
 			}

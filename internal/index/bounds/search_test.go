@@ -275,6 +275,9 @@ func (f files) shrinkTrees(t *testing.T, r *rand.Rand) {
 // One tree covers all chunks or the first ones, of which some have no statistics at all. Invariant 1.
 func TestSearchOfChunksEqualsTheSlowEvaluator(t *testing.T) {
 	for seed, k := range kinds {
+		if !allcases.Includes(3, seed) { // the test above has each kind
+			continue
+		}
 		t.Run(k.name, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 2))
 			table := k.table(t)

@@ -140,7 +140,7 @@ func (h *history) masks() []storedadds.Fields {
 }
 
 func TestColumnsEqualWholeAdds(t *testing.T) {
-	for seed := range allcases.Share[uint64](8, 32) {
+	for seed := range allcases.Share[uint64](4, 32) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := newHistory(t, seed)
 			o := newOwner(h, []int64{0, -1}[seed%2])

@@ -2,6 +2,7 @@ package fileindex
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -15,9 +16,11 @@ import (
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/run/effort"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
+	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
 
@@ -27,8 +30,33 @@ const keyedFiles = 40_000
 // keyStats are the statistics of a file with one key.
 const keyStats = `{"numRecords":1,"minValues":{"c0":%d},"maxValues":{"c0":%[1]d},"nullCount":{"c0":0}}`
 
+// keyedTemplate is the first keyedHistory. Making one takes seconds, so tests get copies.
+var keyedTemplate *history
+
 // keyedHistory has one file for each key in c0, in random order. Their paths hardly compress.
 func keyedHistory(t *testing.T) *history {
+	if keyedTemplate == nil {
+		keyedTemplate = newKeyedHistory(t)
+	}
+	return keyedTemplate.copyFor(t)
+}
+
+// copyFor returns a history with the same log, in a store of its own.
+func (h *history) copyFor(t *testing.T) *history {
+	c := *h
+	c.t = t
+	c.rnd = rand.New(rand.NewPCG(1, 10))
+	c.store = &storetest.Mem{}
+	c.log = deltalog.Open(c.store, deltalog.Options{})
+	c.live = slices.Clone(h.live)
+	for e, err := range h.store.List(t.Context(), deltalog.Dir, "") {
+		data, _, err := h.store.Get(t.Context(), must(e, err).Name, e.Size)
+		must(0, c.store.Put(t.Context(), e.Name, must(data, err)))
+	}
+	return &c
+}
+
+func newKeyedHistory(t *testing.T) *history {
 	h := newHistory(t, 1)
 	var adds []action.Action
 	for _, key := range h.rnd.Perm(keyedFiles) {
@@ -173,7 +201,7 @@ func TestRepeatedDownloadsGetOneWarning(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				o := newRemoteOwner(t, keyedHistory(t), tt.cacheBytes)
-				downloaded := o.selectRandom(1500)
+				downloaded := o.selectRandom(allcases.Share(600, 1500))
 				size, _ := o.generation().stored.checkpoint.Traffic()
 				if tt.advice == "" {
 					if len(o.warnings) > 0 || downloaded > size*5/4 {

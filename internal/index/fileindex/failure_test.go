@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/checkpoint"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -44,7 +45,7 @@ func TestThrottlingStartsNoScanAndNoRebuild(t *testing.T) {
 		},
 	}
 	for name, prepare := range owners {
-		for _, rejected := range []int64{1, 3, 1000} {
+		for _, rejected := range allcases.Share([]int64{1, 1000}, []int64{1, 3, 1000}) {
 			t.Run(fmt.Sprintf("%s/rejected=%d", name, rejected), func(t *testing.T) {
 				o := prepare(t)
 				g := o.generation()

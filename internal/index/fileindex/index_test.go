@@ -30,7 +30,7 @@ func TestIndexEqualsANewSnapshot(t *testing.T) {
 				h.step()
 			}
 			o := newOwner(h, limits[seed%len(limits)])
-			for round := 0; round < allcases.Share(15, 30) && !t.Failed(); round++ {
+			for round := 0; round < allcases.Share(10, 30) && !t.Failed(); round++ {
 				o.upset()
 				o.race()
 				o.Wait()

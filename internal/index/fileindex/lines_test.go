@@ -10,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -53,7 +54,7 @@ func TestDroppedLinesAreReadAgain(t *testing.T) {
 		t.Errorf("%d requests for no files", n)
 	}
 	o.requests("c31 = 7")
-	for age := range int64(20) {
+	for age := range allcases.Share[int64](4, 20) {
 		o.check(o.h.question(o.h.version-age, "true"))
 	}
 	if o.generation() != g {

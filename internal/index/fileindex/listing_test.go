@@ -116,7 +116,7 @@ func TestListingEqualsANewSnapshot(t *testing.T) {
 	lower(t, &minChangesToRebuild, 30)
 	lower(t, &windowBytes, 2<<10)
 	limits := []int64{0, 0, 50 << 10, 10 << 10, 1, -1}
-	for seed := range allcases.Share(2*len(limits), 12*len(limits)) {
+	for seed := range allcases.Share(len(limits), 12*len(limits)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := newHistory(t, uint64(seed))
 			for range h.rnd.IntN(40) {
@@ -125,7 +125,7 @@ func TestListingEqualsANewSnapshot(t *testing.T) {
 			o := newOwner(h, limits[seed%len(limits)])
 			sql := []string{"true", "p = '1' OR p IS NULL"}[h.rnd.IntN(2)]
 			f := &follower{}
-			for range 30 {
+			for range allcases.Share(12, 30) {
 				if !o.checkFollow(f, sql) {
 					o.faults.Store(nil)
 					o.checkFollow(f, sql)

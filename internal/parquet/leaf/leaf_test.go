@@ -635,7 +635,7 @@ func TestDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			good := oddFile(t, 30, 0.3, props...)
 			step := 1 + len(good)/200
-			step *= allcases.Share(5, 1)
+			step *= allcases.Share(15, 1)
 			for i := 0; i < len(good); i += step {
 				for _, x := range []byte{0xff, 0x01, 0x80} {
 					bad := bytes.Clone(good)

@@ -13,7 +13,7 @@ const root = "../../.."
 
 // Invariants 1, 2 and 3.
 func TestSparksUpdatesOnTable(t *testing.T) {
-	updates.Run(t, root, func(t *testing.T, c updates.Case) error {
+	updates.Run(t, root, updates.OnTable, func(t *testing.T, c updates.Case) error {
 		o := deltaskip.ChangeOptions{Files: datafile.Options{Allocator: arrowtest.Allocator(t)}}
 		table := c.Open(t)
 		defer table.Close()
@@ -23,9 +23,10 @@ func TestSparksUpdatesOnTable(t *testing.T) {
 }
 
 func TestSparksUpdatesInTransaction(t *testing.T) {
-	for name, o := range map[string]deltaskip.ChangeOptions{"in memory": {}, "in files": {OwnVersion: true}} {
+	for name, route := range map[string]updates.Route{"in memory": updates.InMemory, "in files": updates.InFiles} {
+		o := deltaskip.ChangeOptions{OwnVersion: route == updates.InFiles}
 		t.Run(name, func(t *testing.T) {
-			updates.Run(t, root, func(t *testing.T, c updates.Case) (refusal error) {
+			updates.Run(t, root, route, func(t *testing.T, c updates.Case) (refusal error) {
 				table := c.Open(t)
 				defer table.Close()
 				// The transaction goes on, so a failed update must have left nothing in it.

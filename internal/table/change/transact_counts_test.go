@@ -7,6 +7,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/colstats"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestTransactionCountsOnlyTheFilesOfItsCommit(t *testing.T) {
 	const rows = 150_000 // an update patches a file of this size
 	ctx := t.Context()
-	for seed := range uint64(9) {
+	for seed := range allcases.Share[uint64](3, 9) {
 		way := []string{"rewriting", "rewriting", "vectors"}[seed%3]
 		random := rand.New(rand.NewPCG(seed, 1))
 		store := &storetest.Mem{}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -19,6 +20,9 @@ func TestLongTransactionsKeepTheirRows(t *testing.T) {
 	const writes = 90
 	for name, way := range ways {
 		for seed, partitions := range [][]string{nil, {"k"}} {
+			if !allcases.Wanted() && (name == "vectors") == (partitions == nil) {
+				continue
+			}
 			t.Run(fmt.Sprint(name, partitions), func(t *testing.T) {
 				store := strictStore{&storetest.Mem{}}
 				changeData := fmt.Sprint(partitions == nil) // changesOf reads no partition values

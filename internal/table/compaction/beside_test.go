@@ -15,6 +15,7 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
 
@@ -24,7 +25,7 @@ const runsVariable = "DELTASKIP_COMPACTION_RUNS"
 // TestCompactBesideOtherWriters compacts tables again and again while other programs append, delete and change rows. No
 // row is lost or doubled. Invariant 1.
 func TestCompactBesideOtherWriters(t *testing.T) {
-	runs := 8
+	runs := allcases.Share(4, 8)
 	if n, err := strconv.Atoi(os.Getenv(runsVariable)); err == nil {
 		runs = n
 	}

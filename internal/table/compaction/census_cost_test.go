@@ -107,7 +107,7 @@ func TestUntouchedFilesCostAPollNothing(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			stats := checkpoint.StatsForm((allcases.Seed() + uint64(i)) % 4)
 			small := newBusyTable(t, s, few, stats).costOfPolls()
-			large := newBusyTable(t, s, 100*few, stats).costOfPolls()
+			large := newBusyTable(t, s, allcases.Share(25, 100)*few, stats).costOfPolls()
 			t.Logf("%+v, and then %+v", small, large)
 			if small.wholeAdds == 0 || large.wholeAdds > small.wholeAdds*5/4 {
 				t.Error("the whole adds depend on the table")
@@ -121,7 +121,7 @@ func TestUntouchedFilesCostAPollNothing(t *testing.T) {
 
 // Invariant 10. A checkpoint's statistics are most of its bytes, and its struct has the number of rows by itself.
 func TestFirstPollReadsNoStatistics(t *testing.T) {
-	for _, s := range shapes {
+	for _, s := range allcases.Sample(len(shapes), shapes) {
 		wide := s
 		wide.file = func(l *bareLog, n int) *action.Add {
 			add := s.file(l, n)

@@ -111,7 +111,7 @@ func (l *bareLog) compare(c *compactor, groups []*group) {
 
 // Invariant 9. The polls follow the table, and each call reads it again.
 func TestPlansAreThoseOfTheReleasedRules(t *testing.T) {
-	for seed := range allcases.Share[uint64](12, 120) {
+	for seed := range allcases.Share[uint64](6, 120) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			l := newBareLog(t, allcases.Seed()+seed, int(seed%orders), target)
 			r := l.random
@@ -127,7 +127,7 @@ func TestPlansAreThoseOfTheReleasedRules(t *testing.T) {
 			}
 			l.open(live.Options{MaxFileBytes: indexBytes})
 			p := l.newPoller()
-			for range 40 {
+			for range allcases.Share(20, 40) {
 				l.change()
 				c, groups := p.poll(anyFiles)
 				l.compare(c, groups)

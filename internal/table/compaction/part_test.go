@@ -50,7 +50,7 @@ func TestDryRunInPartsCountsEachFileOnce(t *testing.T) {
 	for seed := range allcases.Share[uint64](6, 30) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			l := newBareLog(t, allcases.Seed()+seed, int(seed%orders), target)
-			want := l.backlog(2000)
+			want := l.backlog(allcases.Share(600, 2000))
 			l.open(live.Options{MaxFileBytes: -int64(seed / orders % 2)})
 			mostFiles := 10 + l.random.IntN(200)
 			LimitMemory(t, 10<<10+l.random.Int64N(100<<10), mostFiles)
@@ -175,7 +175,7 @@ func TestPartsHaveTheGroupsOfOnePlan(t *testing.T) {
 	l.random.Shuffle(len(adds), func(i, k int) { adds[i], adds[k] = adds[k], adds[i] })
 	l.commit(adds...)
 	l.open(live.Options{})
-	for range 10 {
+	for range allcases.Share(3, 10) {
 		LimitMemory(t, 10<<10+l.random.Int64N(200<<10), 100)
 		var got totals
 		groups := check(Run(t.Context(), l.state.Table(), Options{DryRun: true})).Groups

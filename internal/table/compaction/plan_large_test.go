@@ -25,7 +25,8 @@ func TestMendedRunIsTheHeaviest(t *testing.T) {
 		add(spanOf(n*keys, (n+1)*keys-1), target)
 	}
 	mended := 0
-	for range 200 {
+	steps := allcases.Share(60, 200)
+	for range steps {
 		l.arrange(func(*file) float64 { return 0 })
 		if l.changes > 0 {
 			mended++
@@ -55,7 +56,7 @@ func TestMendedRunIsTheHeaviest(t *testing.T) {
 			drop(others[0])
 		}
 	}
-	if mended < 100 {
+	if mended < steps/2 {
 		t.Errorf("only %d arrangements were mended", mended)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -46,7 +47,7 @@ func (p *peak) Reallocate(n int, b []byte) []byte {
 func (p *peak) Free(b []byte) { p.add(-len(b)) }
 
 // Invariant 3.
-func TestAThousandScansShareTheBudget(t *testing.T) {
+func TestManyScansShareTheBudget(t *testing.T) {
 	stored := jobTable(t, "id")
 	synctest.Test(t, func(t *testing.T) {
 		const share = 1 << 20
@@ -54,7 +55,8 @@ func TestAThousandScansShareTheBudget(t *testing.T) {
 		mem := &peak{}
 		var rows atomic.Int64
 		var scans sync.WaitGroup
-		for range 1000 {
+		n := allcases.Share[int64](300, 1000)
+		for range n {
 			scans.Go(func() {
 				q := deltaskip.Query{Columns: []string{"id"}, Allocator: mem}
 				for batch, err := range table.Scan(t.Context(), q) {
@@ -68,7 +70,7 @@ func TestAThousandScansShareTheBudget(t *testing.T) {
 			})
 		}
 		scans.Wait()
-		if rows.Load() != 1000*jobs || mem.most > 12*share || mem.now != 0 {
+		if rows.Load() != n*jobs || mem.most > 12*share || mem.now != 0 {
 			t.Errorf("%d rows with a peak of %d bytes, and %d are left", rows.Load(), mem.most, mem.now)
 		}
 	})

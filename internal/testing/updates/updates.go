@@ -10,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/internal/value/javatext"
 	"github.com/deltaskip/deltaskip/logstore"
@@ -46,14 +48,29 @@ var ownErrors = map[string]string{
 	"PARSE_SYNTAX_ERROR":                   "syntax error",
 }
 
-// Run calls update for each case, and checks its error and the table. root is the directory of the module.
-func Run(t *testing.T, root string, update func(*testing.T, Case) error) {
+// A Route is a way to update a table. All routes evaluate assignments with the same code, so they divide the cases
+// among themselves, unless all cases are wanted.
+type Route int
+
+const (
+	OnTable Route = iota
+	InMemory
+	InFiles
+	ByCommand
+	routes
+)
+
+// Run calls update for each case of a route, and checks its error and the table. root is the directory of the module.
+func Run(t *testing.T, root string, route Route, update func(*testing.T, Case) error) {
 	data := filepath.Join(root, "testdata", "updates")
 	lines, err := os.ReadFile(filepath.Join(data, "cases.jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range bytes.Lines(lines) {
+	for i, line := range slices.Collect(bytes.Lines(lines)) {
+		if !allcases.Includes(int(routes), i+int(route)) {
+			continue
+		}
 		c := Case{Where: "true", Zone: "UTC"}
 		if err := json.Unmarshal(line, &c); err != nil || c.Changes == nil && c.Error == "" {
 			t.Fatalf("%s has no answer: %v", line, err)

@@ -1,17 +1,20 @@
-package diskcache_test
+package cachedlog
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/diskcache"
 	"github.com/deltaskip/deltaskip/maintenance"
@@ -77,7 +80,8 @@ func inEachWrapper(t *testing.T, test func(*world, *deltalog.Log)) {
 		"wrapped": func(s logstore.Store) logstore.Store { return showingStore{hiding(s)} },
 		"hidden":  func(s logstore.Store) logstore.Store { return hiding(s) },
 	}
-	for name, wrap := range wrappers {
+	for _, name := range allcases.Share([]string{"bare", "hidden"}, slices.Sorted(maps.Keys(wrappers))) {
+		wrap := wrappers[name]
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, v2, sameTags, func(w *world) {
 				metadata := *w.origin.metadata

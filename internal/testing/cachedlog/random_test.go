@@ -1,4 +1,4 @@
-package diskcache_test
+package cachedlog
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ var histories = flag.Int("histories", 0, "how many histories TestRandomHistories
 // Whatever happens to the store and the folder, answers through the cache are right, after at most one failure for each
 // fault. A repeated question downloads nothing of the checkpoint. Invariants 1 to 3.
 func TestRandomHistories(t *testing.T) {
-	const events = 30
+	events := allcases.Share(12, 30)
 	forms := []form{v2, classic, inParts}
 	taggings := []tagging{sameTags, otherTags, noTags}
 	n := allcases.Share(3, 9)

@@ -1,4 +1,4 @@
-package diskcache_test
+package cachedlog
 
 import (
 	"fmt"
