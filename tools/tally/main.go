@@ -1,5 +1,5 @@
-// Command tally reads the output of `go test -json`. It prints what go test prints without that flag, and then how many
-// tests were skipped, and why.
+// Command tally reads the output of `go test -json`. It prints what go test prints without that flag, then the
+// slowest tests, and then how many tests were skipped, and why.
 //
 //	go test -json ./... | tally -needed 'no chromium'
 //
@@ -38,6 +38,7 @@ func main() {
 // An event is a line of `go test -json`.
 type event struct {
 	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
 }
 
 // A test is a test of a package, or with an empty name the package itself.
@@ -49,6 +50,7 @@ type tally struct {
 	passed, failed int
 	failedPackages int
 	skipped        map[string]int // by reason
+	timings        []timing
 }
 
 func run(in io.Reader, out io.Writer, needed *regexp.Regexp) error {
@@ -63,6 +65,7 @@ func run(in io.Reader, out io.Writer, needed *regexp.Regexp) error {
 		}
 		t.add(e)
 	}
+	printSlowest(out, t.timings)
 	return errors.Join(lines.Err(), t.summarize(needed))
 }
 
@@ -87,6 +90,9 @@ func (t *tally) add(e event) {
 }
 
 func (t *tally) endTest(e event, output []string) {
+	if e.Elapsed > 0 && !strings.Contains(e.Test, "/") {
+		t.timings = append(t.timings, timing{test{e.Package, e.Test}, e.Elapsed})
+	}
 	switch e.Action {
 	case "pass":
 		t.passed++

@@ -18,6 +18,10 @@ const (
 {"Action":"output","Package":"p","Output":"FAIL\tp\t0.1s\n"}
 {"Action":"fail","Package":"p"}
 `
+	timed = `{"Action":"pass","Package":"m/p","Test":"TestQuick","Elapsed":0.5}
+{"Action":"pass","Package":"m/p","Test":"TestSlow/case","Elapsed":11}
+{"Action":"pass","Package":"m/p","Test":"TestSlow","Elapsed":12}
+`
 	ends = `{"Action":"output","Package":"p","Output":"PASS\n"}
 {"Action":"output","Package":"p","Output":"ok  \tp\t0.1s\n"}
 {"Action":"pass","Package":"p"}
@@ -33,6 +37,11 @@ func TestTally(t *testing.T) {
 		{"a skip is counted", passes + skips + ends, "Python", withSkip, false},
 		{"a needed test can't skip", passes + skips + ends, "browser", withSkip, true},
 		{"no tests are a failure", "", "Python", "tests and subtests: 0 passed, 0 failed, 0 skipped\n", true},
+		{
+			"the slowest test comes first", timed, "Python",
+			"the slowest tests:\n  12.0 s p.TestSlow\n   0.5 s p.TestQuick\n" +
+				"tests and subtests: 3 passed, 0 failed, 0 skipped\n", false,
+		},
 		{
 			"a panic is shown", passes + panics, "Python",
 			"panic: boom\nFAIL\tp\t0.1s\ntests and subtests: 1 passed, 0 failed, 0 skipped\n", true,
