@@ -29,7 +29,7 @@ jobs:
             steps: scripts alltests benchmarks
             servers: true
           - name: elsewhere
-            steps: elsewhere
+            steps: allelsewhere
           - name: race
             steps: race
           - name: nested
