@@ -109,7 +109,7 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 		return err
 	}
 	r.result = RestoreResult{
-		Committed: Committed{Version: txn.ReadVersion}, Restored: r.then.Version, Replaced: txn.ReadVersion,
+		Version: txn.ReadVersion, Restored: r.then.Version, Replaced: txn.ReadVersion,
 		DefinitionChanged: len(txn.Actions) > 0,
 	}
 	adds, err := r.compare(ctx, txn)

@@ -2,6 +2,7 @@ package action
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
@@ -59,8 +60,8 @@ func (c *CommitInfo) SetBool(name string, value bool) {
 
 // index finds the last member with the given name. JSON readers use the last of several duplicates.
 func (c *CommitInfo) index(name string) int {
-	for i := len(c.Fields) - 1; i >= 0; i-- {
-		if c.Fields[i].Name == name {
+	for i, v := range slices.Backward(c.Fields) {
+		if v.Name == name {
 			return i
 		}
 	}

@@ -106,7 +106,7 @@ func (d *decoder) parse(text []byte) (Action, error) {
 	case known == nil && len(beside) == 0:
 		return nil, ErrEmpty
 	case known == nil:
-		return &Unknown{Key: beside[0].Name, Text: beside[0].Value, Rest: Rest{Siblings: beside[1:]}}, nil
+		return &Unknown{Key: beside[0].Name, Text: beside[0].Value, Siblings: beside[1:]}, nil
 	}
 	known.rest().Siblings = beside
 	return known, nil

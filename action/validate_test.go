@@ -23,7 +23,7 @@ func TestValidateFindsWhatReadersCannotParse(t *testing.T) {
 		"a line break in a string":   infoWith("a", "\"x\ny\""),
 		"too deep within the line":   infoWith("a", deep),
 		"a known member, wrong type": &Add{Path: "f", Rest: member("size", `"1"`)},
-		"a second action":            &Add{Path: "f", Rest: Rest{Siblings: member("remove", `{"path":"f"}`).Fields}},
+		"a second action":            &Add{Path: "f", Siblings: member("remove", `{"path":"f"}`).Fields},
 		"an empty vector":            &Add{Path: "f", DeletionVector: &DeletionVector{}},
 		"a member of the format":     &Metadata{Format: Format{Fields: []Field{{"a", []byte("{")}}}},
 		"an empty unknown action":    &Unknown{Key: "later"},

@@ -86,8 +86,8 @@ func (r recipe) listingCases() []listingCase {
 	for _, tail := range []int64{0, 5, usedCommits} {
 		for _, read := range reads {
 			cases = append(cases, listingCase{
-				name:    fmt.Sprintf("tail=%d/list=%s", tail, read.name),
-				query:   query{reads: []string{read.sql}, tail: tail, paths: true},
+				name:  fmt.Sprintf("tail=%d/list=%s", tail, read.name),
+				reads: []string{read.sql}, tail: tail, paths: true,
 				matches: read.matches,
 			})
 		}

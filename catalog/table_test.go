@@ -238,7 +238,7 @@ func TestModesWithUnpublishedWinners(t *testing.T) {
 			registered.Commit(strings.Replace(metadata0, `"configuration":{`,
 				`"configuration":{"delta.isolationLevel":"Serializable",`, 1))
 			log := deltalog.Open(open(t, client(t, server, ClientOptions{}), folder), deltalog.Options{})
-			c, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{Options: conflict.Options{Mode: tt.mode}})
+			c, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{Mode: tt.mode})
 			check(t, err)
 			txn, err := c.Begin(ctx)
 			check(t, err)

@@ -86,7 +86,7 @@ func silentPlays(t *testing.T, s *server, base *url.URL, random *rand.Rand) (pla
 // silentStage opens an empty folder twice: directly, and through a proxy that carries out a case.
 func silentStage(t *testing.T, s *server, base *url.URL, f *silence.Fixture, c silence.Case) silence.Stage {
 	p := &silentProxy{
-		proxy:   proxy{server: base, plan: func(*http.Request) fault { return none }},
+		server: base, plan: func(*http.Request) fault { return none },
 		trouble: silence.NewTrouble(c),
 	}
 	folder := fmt.Sprintf("tables/%d/t", folders.Add(1))

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/to"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -104,7 +103,7 @@ func TestAzureFoldersAreNoFiles(t *testing.T) {
 	store := s.open(t, base)
 	folder := azureClient(base).NewBlockBlobClient(prefixOf(store) + "p=1")
 	if _, err := folder.UploadBuffer(t.Context(), nil,
-		&blockblob.UploadBufferOptions{Metadata: map[string]*string{"hdi_isfolder": to.Ptr("true")}}); err != nil {
+		&blockblob.UploadBufferOptions{Metadata: map[string]*string{"hdi_isfolder": new("true")}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := store.Put(t.Context(), "p=1/x", nil); err != nil {

@@ -2,6 +2,7 @@ package colstats
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
@@ -53,9 +54,9 @@ func beyond(values []decimal128.Num, limit decimal128.Num) (rows uint64) {
 		return 0
 	}
 	width := limit.Add(limit) // as unsigned numbers, v+limit is at most this for all others
-	for i := len(values) - 1; i >= 0; i-- {
-		low, carry := bits.Add64(values[i].LowBits(), limit.LowBits(), 0)
-		high, _ := bits.Add64(uint64(values[i].HighBits()), uint64(limit.HighBits()), carry)
+	for _, value := range slices.Backward(values) {
+		low, carry := bits.Add64(value.LowBits(), limit.LowBits(), 0)
+		high, _ := bits.Add64(uint64(value.HighBits()), uint64(limit.HighBits()), carry)
 		_, borrow := bits.Sub64(width.LowBits(), low, 0)
 		_, borrow = bits.Sub64(uint64(width.HighBits()), high, borrow)
 		rows, _ = bits.Add64(rows, rows, borrow)

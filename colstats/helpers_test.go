@@ -22,8 +22,8 @@ func newLayout(t testing.TB, fields string, partition ...string) *Layout {
 		name, typ, _ := strings.Cut(f, " ")
 		path := strings.Split(name, ".")
 		field := fmt.Sprintf("%q", typ)
-		for i := len(path) - 1; i >= 0; i-- {
-			field = fmt.Sprintf(`{"name":%q,"type":%s,"nullable":true,"metadata":{}}`, path[i], field)
+		for i, p := range slices.Backward(path) {
+			field = fmt.Sprintf(`{"name":%q,"type":%s,"nullable":true,"metadata":{}}`, p, field)
 			if i > 0 {
 				field = `{"type":"struct","fields":[` + field + `]}`
 			}

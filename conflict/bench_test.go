@@ -180,7 +180,7 @@ func BenchmarkCommitSameFile(b *testing.B) {
 			txn := r.txn("DELETE", []string{"id = 5"}, marking(f, mark(rows[marks:2*marks]))...)
 			txn.MarksRowsRead = true    // so the vectors decide, and the data file isn't read
 			open := func() *Committer { // a new one does not know the commits before
-				return newCommitter(b, store, CommitOptions{Options: Options{Mode: Stats, RowLevel: true}})
+				return newCommitter(b, store, CommitOptions{Mode: Stats, RowLevel: true})
 			}
 			c := open()
 			b.ReportAllocs()

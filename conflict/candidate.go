@@ -113,7 +113,7 @@ func (c *Checker) newCandidate(txn *Transaction) (*candidate, error) {
 		actions:   slices.Clip(txn.Actions),
 		protocol:  txn.Protocol,
 		metadata:  txn.Metadata,
-		rowIDs:    rowIDs{mark: noMark},
+		mark:      noMark,
 		appIDs:    txn.ReadAppIDs,
 	}
 	operation.CutTexts(t.info)

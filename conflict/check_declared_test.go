@@ -24,7 +24,7 @@ func answersOf(t *testing.T, txn *Transaction, winner ...string) map[string]stri
 
 		_, err := newCommitter(t, newLog().Guarded(), CommitOptions{Options: o}).Commit(t.Context(), txn)
 		answers["Committer, "+mode.String()] = outcomeOfCommit(err)
-		group := newGroup(t, newLog().Guarded(), GroupOptions{CommitOptions: CommitOptions{Options: o}})
+		group := newGroup(t, newLog().Guarded(), GroupOptions{Options: o})
 		_, err = group.Commit(t.Context(), txn)
 		answers["GroupCommitter, "+mode.String()] = outcomeOfCommit(err)
 	}

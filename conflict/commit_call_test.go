@@ -58,7 +58,7 @@ func TestEventsShowWhatCallersGet(t *testing.T) {
 
 func TestTheEventOfAnInvalidTransactionHasItsID(t *testing.T) {
 	events := make(finishes, 1)
-	c := newCommitter(t, newTable(t), CommitOptions{Options: Options{Observer: events}})
+	c := newCommitter(t, newTable(t), CommitOptions{Observer: events})
 	txn := &Transaction{}
 	txn.Describe("WRITE", "test")
 	_, err := c.Commit(t.Context(), txn)

@@ -49,9 +49,7 @@ func TestFilesAreJudgedAfterTheLastRequest(t *testing.T) {
 				}
 				return nil
 			})
-			o := CommitOptions{Clock: clock}
-			o.Mode = Stats
-			o.RowLevel = true
+			o := CommitOptions{Clock: clock, Mode: Stats, RowLevel: true}
 			c := newCommitter(t, store, o)
 			defer c.Close()
 			if _, err := c.Commit(t.Context(), m.loser); !errors.Is(err, tt.want) {

@@ -199,7 +199,7 @@ func TestAGroupWaitsByItsClock(t *testing.T) {
 		clock := stoppedClock{time.UnixMilli(1), make(chan struct{}), make(chan time.Duration, 8)}
 		store := newTable(t)
 		g := newGroup(t, store, GroupOptions{
-			MaxDelay: time.Second, MaxMembers: 3, CommitOptions: CommitOptions{Clock: clock},
+			MaxDelay: time.Second, MaxMembers: 3, Clock: clock,
 		})
 		versions := make(chan int64, 8)
 		submit := func(path string) {
@@ -311,7 +311,7 @@ func TestMembersThatMustNotShareAVersion(t *testing.T) {
 func TestReadersAreCheckedInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newTable(t)
-		q := newQueue(t, store, GroupOptions{CommitOptions: CommitOptions{Options: Options{Mode: Stats}}}, nil)
+		q := newQueue(t, store, GroupOptions{Mode: Stats}, nil)
 		reader := func(sql string, lines ...string) *Transaction {
 			txn := readTxn(t, store, lines...)
 			// The version of the first append, which is about to be written and changes nothing else.

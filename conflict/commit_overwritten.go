@@ -100,9 +100,7 @@ func newWatch(c *Committer) *overwriteWatch {
 	if c.o.Spark == TrustSpark || !storekind.SparkOverwrites(c.log.Guarded()) {
 		return nil
 	}
-	w := &overwriteWatch{
-		sparkDetector: sparkDetector{c: c, searching: semaphore.NewWeighted(1)}, comparing: semaphore.NewWeighted(1),
-	}
+	w := &overwriteWatch{c: c, searching: semaphore.NewWeighted(1), comparing: semaphore.NewWeighted(1)}
 	w.closing, w.close = context.WithCancel(c.opened)
 	return w
 }

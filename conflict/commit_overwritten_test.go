@@ -94,7 +94,7 @@ func TestOverwrittenCommitsAreReported(t *testing.T) {
 			var committers []*GroupCommitter
 			for w := range 2 {
 				random := rand.New(rand.NewPCG(seed, uint64(w)))
-				o := CommitOptions{Options: Options{Observer: seen}, Spark: WarnOfSpark}
+				o := CommitOptions{Observer: seen, Spark: WarnOfSpark}
 				c := newGroup(t, store, GroupOptions{CommitOptions: o})
 				committers = append(committers, c)
 				writing.Go(func() {
@@ -246,9 +246,7 @@ func TestPoliciesForSpark(t *testing.T) {
 				t.Fatal(err)
 			}
 			c := newGroup(t, store, GroupOptions{
-				CommitOptions: CommitOptions{
-					Options: Options{Observer: seen}, Spark: tt.policy, Clock: fixedClock{time.Now().Add(tt.age)},
-				},
+				Observer: seen, Spark: tt.policy, Clock: fixedClock{time.Now().Add(tt.age)},
 			})
 			_, err := c.Commit(t.Context(), readTxn(t, store, add("a")))
 			c.Close()
@@ -337,7 +335,7 @@ func TestDeniedLookForSparkIsNotRetried(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			mem := newTable(t)
 			c := newGroup(t, unreadable{shared{mem}, lasting},
-				GroupOptions{CommitOptions: CommitOptions{Spark: RefuseSpark}})
+				GroupOptions{Spark: RefuseSpark})
 			defer c.Close()
 			began := time.Now()
 			_, err := c.Commit(t.Context(), readTxn(t, mem, add("a")))
@@ -363,7 +361,7 @@ func TestCloseReportsAFailedComparisonOnlyIfThereAreCommits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var reports uncompared
 			store := shared{newTable(t)}
-			c := newCommitter(t, store, CommitOptions{Options: Options{Observer: &reports}})
+			c := newCommitter(t, store, CommitOptions{Observer: &reports})
 			for range commits {
 				if _, err := c.Commit(t.Context(), readTxn(t, store, add("a"))); err != nil {
 					t.Fatal(err)

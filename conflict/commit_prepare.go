@@ -81,7 +81,7 @@ func (c *Committer) prepare(ctx context.Context, txn *Transaction) (*member, err
 	basis := c.ledger.Basis()
 	c.tail.dropOutdated() // so that the tail is no older than the basis
 	return &member{
-		checkState: checkState{candidate: t}, readIsOld: c.readIsOld(t), readVersionGone: cleanedUp,
+		candidate: t, readIsOld: c.readIsOld(t), readVersionGone: cleanedUp,
 		written: written.At, existed: written, beganFirst: beganFirst(t), basis: basis,
 	}, nil
 }

@@ -321,7 +321,7 @@ func (k *collector) rivalSince(version int64) error {
 // one of the two gets into the log.
 func (k *collector) write(ctx context.Context, v *collection, confirmation int64) error {
 	c, t := k.c, v.folded
-	cg := c.newCommitGroup(t.info.TxnID(), &member{checkState: checkState{candidate: t}, confirmation: confirmation})
+	cg := c.newCommitGroup(t.info.TxnID(), &member{candidate: t, confirmation: confirmation})
 	defer k.background.Go(func() { cg.deleteUnusedVectors(ctx) })
 	if !cg.mayWrite(t.next) {
 		return cmp.Or(k.catchUp(ctx), k.waitForOffers(ctx))

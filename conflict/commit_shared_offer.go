@@ -19,7 +19,8 @@ type offerName = offerfile.Name
 // nothing. Any other transaction is offered as the caller gave it, and the collector does all the rebasing.
 func (c *Committer) offerOf(t *candidate) (*offerfile.Txn, error) {
 	txn, o := t.txn, c.checker.checks(t.txn).o
-	f := &offerfile.Txn{Info: t.info, Actions: txn.Actions, Header: offerfile.Header{
+	f := &offerfile.Txn{
+		Info: t.info, Actions: txn.Actions,
 		TableID: txn.tableID(), Definition: offerfile.DefinitionHash(t.protocol, t.metadata), TxnIDs: t.ids,
 		ReadVersion: t.offeredFrom() - 1, ReadTimestamp: txn.ReadTimestamp, RowIDMark: txn.RowIDHighWaterMark,
 		ReadWholeTable: txn.ReadWholeTable, ReadAppIDs: t.appIDs, ReadDomains: txn.ReadDomains,
@@ -31,7 +32,7 @@ func (c *Committer) offerOf(t *candidate) (*offerfile.Txn, error) {
 			Isolation: t.isolation.Level.String(), Mode: o.Mode.String(), PartitionsUTC: o.PartitionZone == time.UTC,
 			RemovedRows: o.RemovedRows, RowLevel: o.RowLevel, Rearranged: o.Rearranged, Compaction: o.Compaction,
 		},
-	}}
+	}
 	if t.blind {
 		f.Actions = t.actions
 		f.ReadTimestamp = nil

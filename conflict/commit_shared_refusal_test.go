@@ -23,7 +23,7 @@ func (o office) refusedCommitter(prefix string) *Committer {
 			return do()
 		}
 	})
-	c := newCommitter(o, store, CommitOptions{Options: Options{Mode: Stats}})
+	c := newCommitter(o, store, CommitOptions{Mode: Stats})
 	c.line.ReportTo(nil)
 	return c
 }

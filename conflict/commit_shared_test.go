@@ -83,7 +83,7 @@ func (o office) offer(txn *Transaction) offerName {
 // collect lets a new process collect until nothing is left, and describes the versions that it wrote: their members,
 // and the number of refusals.
 func (o office) collect() (versions []string, commits []*deltalog.Commit) {
-	c := newCommitter(o, o.store, CommitOptions{Options: Options{Mode: Stats}})
+	c := newCommitter(o, o.store, CommitOptions{Mode: Stats})
 	if err := c.Refresh(o.Context()); err != nil {
 		o.Fatal(err)
 	}
@@ -359,7 +359,7 @@ func TestACommitterThatKnowsNoVersionLeavesOffersToOthers(t *testing.T) {
 		o.offer(o.txn("offered", add("a")))
 		var logged bytes.Buffer
 		observer := Log(slog.New(slog.NewTextHandler(&logged, nil)))
-		c := newCommitter(t, o.store, CommitOptions{Options: Options{Observer: observer}})
+		c := newCommitter(t, o.store, CommitOptions{Observer: observer})
 		read := o.txn("own", add("b"))
 		own := &Transaction{Protocol: read.Protocol, Metadata: read.Metadata, Actions: read.Actions}
 		if _, err := c.Commit(t.Context(), own); err != nil {
@@ -461,7 +461,7 @@ func TestAStormIsReportedOnce(t *testing.T) {
 		})
 		var logged bytes.Buffer
 		c := newCommitter(t, rival, CommitOptions{
-			Options: Options{Observer: Log(slog.New(slog.NewTextHandler(&logged, nil)))},
+			Observer: Log(slog.New(slog.NewTextHandler(&logged, nil))),
 		})
 		for _, id := range []string{"a", "b"} {
 			if _, err := c.Commit(t.Context(), o.txn(id, add(id))); err != nil {
@@ -496,7 +496,7 @@ func TestOffersCoverTheirReads(t *testing.T) {
 			t.Errorf("%s is offered as %q, %v", tt.read, got, err)
 		}
 	}
-	binary := &offerfile.Txn{Header: offerfile.Header{Reads: []string{"s = '\xff'"}}, Info: &action.CommitInfo{}}
+	binary := &offerfile.Txn{Reads: []string{"s = '\xff'"}, Info: &action.CommitInfo{}}
 	if _, err := encodeOffered(binary, false); err == nil {
 		t.Error("a read that isn't UTF-8 is offered")
 	}

@@ -20,7 +20,7 @@ func TestDatabricksCountsAsSpark(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newGroup(t, store, GroupOptions{
-		CommitOptions: CommitOptions{Options: Options{Observer: seen}, Spark: RefuseSpark},
+		Observer: seen, Spark: RefuseSpark,
 	})
 	_, err := c.Commit(t.Context(), readTxn(t, store, add("a")))
 	c.Close()
@@ -45,7 +45,7 @@ func TestACommitStatesWhatItsWriterHasExamined(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			store := shared{newTable(t)}
-			c := newCommitter(t, store, CommitOptions{Options: Options{Observer: &sighted{}}, Spark: WarnOfSpark})
+			c := newCommitter(t, store, CommitOptions{Observer: &sighted{}, Spark: WarnOfSpark})
 			defer c.Close()
 			var last Committed
 			for _, others := range tt.skipped {

@@ -557,7 +557,7 @@ func TestFailingReadsAreNoReasonToWaitLong(t *testing.T) {
 		return nil
 	})
 	c := newCommitter(t, store, CommitOptions{
-		Options: Options{ReadAhead: 1}, Clock: &noWait{}, Random: func() float64 { return 0.9 },
+		ReadAhead: 1, Clock: &noWait{}, Random: func() float64 { return 0.9 },
 	})
 	got, err := c.Commit(t.Context(), txn)
 	if err != nil || got.Version != 201 || got.Slept == 0 || got.Slept > 5*time.Second {

@@ -152,7 +152,7 @@ func TestReadersGetInBesideAnAppender(t *testing.T) {
 		for i := range 10 {
 			txn := readTxn(t, store, add(fmt.Sprint("derived-", i)))
 			txn.Reads = []Read{{SQL: "id < 0"}}
-			got, err := newCommitter(t, store, CommitOptions{Options: Options{Mode: Stats}}).Commit(
+			got, err := newCommitter(t, store, CommitOptions{Mode: Stats}).Commit(
 				context.Background(), txn)
 			if err != nil {
 				t.Fatal(err)

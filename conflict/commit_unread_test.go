@@ -321,7 +321,7 @@ func TestConcurrentSearchesForVacuumsShareTheirReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := &unreadLog{t: t, store: stamping{newTable(t)}, filler: later}
 		distant := storetest.Distant(u.store)
-		g := newGroup(t, distant, GroupOptions{CommitOptions: CommitOptions{Spark: TrustSpark}})
+		g := newGroup(t, distant, GroupOptions{Spark: TrustSpark})
 		defer g.Close()
 		var files []*action.Add
 		for i := range callers {

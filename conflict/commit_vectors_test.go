@@ -89,7 +89,7 @@ func (m *markingRace) lacks(version int64) string {
 }
 
 func rowLevel() CommitOptions {
-	return CommitOptions{Options: Options{Mode: Stats, RowLevel: true}, Clock: &noWait{}}
+	return CommitOptions{Mode: Stats, RowLevel: true, Clock: &noWait{}}
 }
 
 // noWait is a clock on which waits take no time.

@@ -187,7 +187,7 @@ func (t *candidate) adoptSortings() error {
 	}
 	for _, s := range t.txn.Sortings {
 		detachSorting(&s) // the checker keeps it after the call
-		g := &compactionGroup{CompactedFile: CompactedFile{Sources: s.Sources}, sorting: &s}
+		g := &compactionGroup{Sources: s.Sources, sorting: &s}
 		if err := t.checkSorting(&s); err != nil {
 			return err
 		}

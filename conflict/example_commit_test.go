@@ -17,8 +17,7 @@ func ExampleCommitter() {
 	ctx := context.Background()
 	store := exampleTable() // for a real table: logstore.OpenLocal(dir)
 	log := deltalog.Open(store, deltalog.Options{})
-	committer, err := conflict.NewCommitter(ctx, log,
-		conflict.CommitOptions{Options: conflict.Options{Mode: conflict.Stats}})
+	committer, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{Mode: conflict.Stats})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -77,8 +77,7 @@ func ExampleConflict() {
 		return
 	}
 	appendMeanwhile(ctx, store) // another writer adds the ids 1000 to 1009
-	committer, err := conflict.NewCommitter(ctx, log,
-		conflict.CommitOptions{Options: conflict.Options{Mode: conflict.Stats}})
+	committer, err := conflict.NewCommitter(ctx, log, conflict.CommitOptions{Mode: conflict.Stats})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -25,7 +25,7 @@ type distantTable struct {
 
 func onDistantTable(t *testing.T, store logstore.Store, files int, test func(*distantTable)) {
 	synctest.Test(t, func(t *testing.T) {
-		table := &distantTable{indexedTable: indexedTable{T: t, store: store}, remote: storetest.Distant(store)}
+		table := &distantTable{T: t, store: store, remote: storetest.Distant(store)}
 		table.create("distant", files)
 		table.index = indexedTable{T: t, store: table.remote}.opened().index
 		test(table)

@@ -17,8 +17,8 @@ func TestObservers(t *testing.T) {
 	store := newTable(t)
 	commit := func(txn *Transaction, fault storetest.Fault) error { // by a committer that knows nothing of the others
 		o := CommitOptions{
-			Clock:   fixedClock{time.UnixMilli(1)},
-			Options: Options{Mode: Stats, Observer: Observers(Log(log), &counters)},
+			Clock: fixedClock{time.UnixMilli(1)},
+			Mode:  Stats, Observer: Observers(Log(log), &counters),
 		}
 		_, err := newCommitter(t, storetest.Faulty(store, storetest.OnCall(storetest.PutIfAbsent, 1, fault)), o).Commit(
 			t.Context(), txn)

@@ -112,7 +112,7 @@ func TestWhichCommitsScanTheTable(t *testing.T) {
 			other := r.file(hour+"other", 2)
 			r.begin(r.file(hour+"own", 1), other)
 			var got scanReasons
-			o := CommitOptions{Clock: &noWait{}, Options: Options{Mode: Stats, Rearranged: true, Observer: &got}}
+			o := CommitOptions{Clock: &noWait{}, Mode: Stats, Rearranged: true, Observer: &got}
 			_, err := newCommitter(t, r.store, o).Commit(t.Context(), c.race(r, other))
 			if !errors.Is(err, c.err) || !slices.Equal(got, c.want) {
 				t.Errorf("scanned for %q, want %q; error: %v", got, c.want, err)

@@ -257,7 +257,7 @@ func TestPartialCompaction(t *testing.T) {
 	info := infoOf("OPTIMIZE")
 	RecordCompaction(info, []CompactedFile{compacted(h, f, g), compacted(b, a)})
 	txn := r.compactionTxn(info, gone(f), gone(g), h, gone(a), b)
-	o := CommitOptions{Options: Options{Mode: Stats}, PartialCompaction: true}
+	o := CommitOptions{Mode: Stats, PartialCompaction: true}
 	got, err := newCommitter(t, r.store, o).Commit(t.Context(), txn)
 	if err != nil || got.Version != 3 {
 		t.Fatalf("%+v, %v", got, err)
@@ -313,7 +313,7 @@ func TestLeavingOutAGroupExcusesOnlyClearRemovesOfItsSources(t *testing.T) {
 		info := infoOf("OPTIMIZE")
 		RecordCompaction(info, []CompactedFile{compacted(h, f, g), compacted(b, a)})
 		txn := r.compactionTxn(info, gone(f), gone(g), h, gone(a), b)
-		c := newCommitter(t, r.store, CommitOptions{Options: Options{Mode: Stats}, PartialCompaction: true})
+		c := newCommitter(t, r.store, CommitOptions{Mode: Stats, PartialCompaction: true})
 		if _, err := c.Commit(t.Context(), txn); !errors.Is(err, ErrConflict) {
 			t.Errorf("the winner removes %s: %v", name, err)
 		}

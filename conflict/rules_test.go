@@ -242,7 +242,7 @@ func TestRestoreBringsBackFilesWithRowIDs(t *testing.T) {
 
 func TestCallersMayHonourFeatures(t *testing.T) {
 	store := tableOf(t, listing("", "futureRule"), table())
-	c := newCommitter(t, store, CommitOptions{Options: Options{Features: []string{"futureRule"}}})
+	c := newCommitter(t, store, CommitOptions{Features: []string{"futureRule"}})
 	if _, err := c.Commit(t.Context(), readTxn(t, store, add("a"))); err != nil {
 		t.Error(err)
 	}

@@ -217,7 +217,7 @@ func TestHistoriesAreSerializable(t *testing.T) {
 				if faults {
 					store = storetest.Faulty(w.store, randomFaults(uint64(seed), &late))
 				}
-				o := CommitOptions{Options: Options{Mode: Stats}, Retries: 1000, Budget: time.Hour}
+				o := CommitOptions{Mode: Stats, Retries: 1000, Budget: time.Hour}
 				commit := newCommitter(t, store, o).Commit
 				if kind == "group" {
 					commit = newGroup(t, store, GroupOptions{CommitOptions: o}).Commit

@@ -82,7 +82,7 @@ func TestRoundTripsAfterCommitsOfOthers(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				mem := newTimedStore(t)
 				store := storetest.Distant(mem)
-				c := newCommitter(t, store, CommitOptions{Options: Options{Mode: Stats}})
+				c := newCommitter(t, store, CommitOptions{Mode: Stats})
 				txn := readTxn(t, store, add("a"))
 				if reads {
 					txn.ReadFiles = []ReadFile{{Path: "of the read version"}}

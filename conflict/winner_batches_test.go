@@ -50,7 +50,7 @@ func TestAWideFormChangesNoAnswer(t *testing.T) {
 		for _, earlier := range queries {
 			w := newWinner()
 			for i := range maxLayouts {
-				put(&w.decoded, decodedKey{layoutKey: layoutKey{others: fmt.Sprint(i)}}, &decodedFiles{})
+				put(&w.decoded, decodedKey{others: fmt.Sprint(i)}, &decodedFiles{})
 			}
 			earlier.ask(t, w)
 			if got := later.ask(t, w); got != want || w.widest == nil {
@@ -84,7 +84,7 @@ func TestAWideFormServesOnlyItsOwnSchema(t *testing.T) {
 	}
 	want := check(mapType)
 	for i := range maxLayouts {
-		put(&w.parsed.decoded, decodedKey{layoutKey: layoutKey{others: fmt.Sprint(i)}}, &decodedFiles{})
+		put(&w.parsed.decoded, decodedKey{others: fmt.Sprint(i)}, &decodedFiles{})
 	}
 	check(`"long"`)
 	if got := check(mapType); got != want || got == "clear" {

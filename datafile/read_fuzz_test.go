@@ -44,7 +44,7 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(err)
 		}
 		for _, among := range some {
-			source := rows.Source{Table: store, Limits: rows.Limits{MaxPageBytes: 1 << 20, MaxRows: 1 << 16}}
+			source := rows.Source{Table: store, MaxPageBytes: 1 << 20, MaxRows: 1 << 16}
 			for _, err := range table.Read(t.Context(), source, &action.Add{Path: "x.parquet"},
 				ReadOptions{Among: among}) {
 				if err != nil && strings.Contains(err.Error(), "panic: ") {

@@ -11,14 +11,15 @@ import (
 
 // alter returns a command that alters the table, with each flag's value quoted for a shell.
 func alter(args ...string) string {
-	command := "deltaskip alter TABLE"
+	var command strings.Builder
+	command.WriteString("deltaskip alter TABLE")
 	for _, arg := range args {
 		if !strings.HasPrefix(arg, "--") {
 			arg = fmt.Sprintf("'%s'", strings.ReplaceAll(arg, "'", `'\''`))
 		}
-		command += " " + arg
+		command.WriteString(" " + arg)
 	}
-	return command
+	return command.String()
 }
 
 // afterMapping returns a command after the one that turns on column mapping, unless the table has that.

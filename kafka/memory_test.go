@@ -19,7 +19,7 @@ import (
 // Invariant 4.
 func TestAllTablesShareOneLimit(t *testing.T) {
 	f, err := NewFleet(FleetConfig{
-		Config:    Config{Client: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")}, Group: "g"},
+		Client: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")}, Group: "g",
 		Topics:    []string{"a", "b"},
 		Configure: func(context.Context, *Config) error { return nil },
 	})

@@ -283,7 +283,7 @@ func TestStorm(t *testing.T) {
 		p.end(syscall.SIGKILL)
 	}
 	text := string(must(os.ReadFile(log)))
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		atStart := slices.ContainsFunc([]string{errStore.Error(), "asking the brokers"}, func(s string) bool {
 			return strings.Contains(line, s)
 		})

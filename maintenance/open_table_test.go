@@ -47,8 +47,7 @@ func newShop(t *testing.T, properties ...string) shop {
 	for pair := range slices.Chunk(properties, 2) {
 		d.Properties[pair[0]] = pair[1]
 	}
-	s := shop{t: t}
-	s.Table = must(deltaskip.InMemory(t.Context(), must(records.Schema[item]()), d))
+	s := shop{t: t, Table: must(deltaskip.InMemory(t.Context(), must(records.Schema[item]()), d))}
 	t.Cleanup(s.Close)
 	s.add(1, 2)
 	s.add(3)

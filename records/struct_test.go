@@ -101,7 +101,7 @@ func collect[T any](rows func(func(T, error) bool)) (all []T, _ error) {
 func TestStructsReadBackEqual(t *testing.T) {
 	at := time.Date(1969, 12, 31, 23, 59, 59, 999999000, time.UTC)
 	full := everything{
-		audit: audit{CreatedBy: "é"}, Extra: &Extra{Rank: -1}, HTTPStatus: 65535, UserIDs: []uint64{math.MaxUint64, 0},
+		CreatedBy: "é", Extra: &Extra{Rank: -1}, HTTPStatus: 65535, UserIDs: []uint64{math.MaxUint64, 0},
 		Small: -128, Ratio: 0.1, At: at, Local: localTime(at), Day: at.Truncate(24 * time.Hour), Days: []arrow.Date32{},
 		Cents: -150, Rate: "0.125", Weight: 19.99, Huge: *new(big.Int).Lsh(big.NewInt(1), 100), ID: uuid.Max,
 		IP: new(netip.MustParseAddr("::1")), Hash: [2]byte{0xff, 1}, Blob: []byte{},

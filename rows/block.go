@@ -17,7 +17,7 @@ type block struct {
 }
 
 func (s *scan) blockOf(b *datacolumn.Batch) *block {
-	return &block{Row: cell.Row{Columns: s.Matcher.columns, Arrays: b.Arrays}, batch: b}
+	return &block{Columns: s.Matcher.columns, Arrays: b.Arrays, batch: b}
 }
 
 // position returns where the current row is in the file.

@@ -331,23 +331,24 @@ func (d *ddlParser) structure(depth int) (Type, error) {
 // interval consumes units such as "year to month" after the word interval. Without units, the type is the calendar
 // interval.
 func (d *ddlParser) interval() (Type, error) {
-	name := "interval"
+	var name strings.Builder
+	name.WriteString("interval")
 	unit := func() bool {
 		for _, u := range []string{"year", "month", "day", "hour", "minute", "second"} {
 			if d.acceptWord(u) {
-				name += " " + u
+				name.WriteString(" " + u)
 				return true
 			}
 		}
 		return false
 	}
 	if unit() && d.acceptWord("to") {
-		name += " to"
+		name.WriteString(" to")
 		if !unit() {
 			return Type{}, d.fail("an interval's unit is missing")
 		}
 	}
-	return Type{Kind: Interval, Nested: &Nested{Name: name}}, nil
+	return Type{Kind: Interval, Nested: &Nested{Name: name.String()}}, nil
 }
 
 // Equal reports whether two types are the same. It compares nested types by structure, and field names in any letter

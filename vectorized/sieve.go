@@ -3,6 +3,7 @@ package vectorized
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
@@ -73,8 +74,8 @@ func (s *sieve) reaching(lowers, uppers []int64) (files uint64) {
 	if files, ok := s.reachingFast(lowers, uppers); ok {
 		return files
 	}
-	for i := len(lowers) - 1; i >= 0; i-- {
-		files += files + b2u(uppers[i] >= s.next[bucketOf(lowers[i], least, shift)])
+	for i, lower := range slices.Backward(lowers) {
+		files += files + b2u(uppers[i] >= s.next[bucketOf(lower, least, shift)])
 	}
 	return files
 }

@@ -112,5 +112,5 @@ func (s catalogSignature) Do(request *policy.Request) (*http.Response, error) {
 }
 
 func clientOptions(transport objects.Transport) *container.ClientOptions {
-	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: &http.Client{Transport: transport}}}
+	return &container.ClientOptions{Transport: &http.Client{Transport: transport}}
 }

@@ -90,7 +90,7 @@ func nameNodes(u *url.URL, list string) ([]string, error) {
 	}
 	if list != "" {
 		var out []string
-		for _, node := range strings.Split(list, ",") {
+		for node := range strings.SplitSeq(list, ",") {
 			if !strings.Contains(node, "://") {
 				node = scheme + withPort(node, port)
 			}

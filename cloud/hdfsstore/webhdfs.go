@@ -41,8 +41,7 @@ func (e *remoteError) Error() string {
 
 // exception returns the name of the Java exception that the server reported, or an empty string.
 func exception(err error) string {
-	var e *remoteError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*remoteError](err); ok {
 		return e.Exception
 	}
 	return ""
@@ -153,8 +152,7 @@ func (h *webHDFS) send(ctx context.Context, method, address string, body io.Read
 	}
 	r, err := h.client.Do(request)
 	if err != nil {
-		var withURL *url.Error // its text has the whole URL, with the token
-		if errors.As(err, &withURL) {
+		if withURL, ok := errors.AsType[*url.Error](err); ok { // its text has the whole URL, with the token
 			err = withURL.Err
 		}
 		if ctx.Err() != nil {

@@ -55,8 +55,7 @@ func TestEachMemberOfAGroupHasItsEventsInItsSpan(t *testing.T) {
 		if err := store.Put(ctx, deltalog.CommitName(0), []byte(creation)); err != nil {
 			t.Fatal(err)
 		}
-		o := conflict.GroupOptions{MaxDelay: time.Second}
-		o.Observer = observer
+		o := conflict.GroupOptions{MaxDelay: time.Second, Observer: observer}
 		c, err := conflict.OpenCommitter(ctx, store, o)
 		if err != nil {
 			t.Fatal(err)

@@ -18,7 +18,7 @@ var endurance = flag.Bool("endurance", false, "TestEndurance simulates ten minut
 //	go test ./examples/committer -run Endurance -endurance -v -timeout 0
 func TestEndurance(t *testing.T) {
 	const periods = 10
-	d := deployment{load: load{replicas: 3, rate: 20, zipf: true}, rows: 2000}
+	d := deployment{replicas: 3, rate: 20, zipf: true, rows: 2000}
 	d.length = allcases.Share(4*time.Second, 10*time.Second)
 	if *endurance {
 		d.rate = 200

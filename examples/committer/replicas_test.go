@@ -11,7 +11,7 @@ import (
 func TestReplicas(t *testing.T) {
 	simulate := func(replicas int, settling, length time.Duration) (rate float64, longest time.Duration) {
 		d := deployment{
-			load:  load{replicas: replicas, callers: 12, hot: true},
+			replicas: replicas, callers: 12, hot: true,
 			route: engineShared, rows: 20_000, settling: settling, length: length,
 		}
 		m := d.simulate(t)

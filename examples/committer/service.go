@@ -47,8 +47,7 @@ func openServiceWithin(
 	ctx context.Context, store logstore.Store, mem memory.Allocator, limit *conflict.SharedLimit,
 ) (_ *service, err error) {
 	s := &service{memory: mem, recovering: semaphore.NewWeighted(1)}
-	options := conflict.GroupOptions{SharedLimit: limit}
-	options.Observer = &s.maintainer
+	options := conflict.GroupOptions{SharedLimit: limit, Observer: &s.maintainer}
 	s.committer, err = openAndAdopt(ctx, store, options)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/deltaskip/deltaskip/internal/testing/bucket"
-	"github.com/deltaskip/deltaskip/logstore"
 )
 
 // FuzzFolder reads a checkpoint while its note and its segments have any contents. Invariant 2.
@@ -30,8 +29,8 @@ func FuzzFolder(f *testing.F) {
 	for _, n := range []note{
 		{Entry: e},
 		{Entry: e, Key: s.uploadPrefix(e.Name) + "/../../outside"},
-		{Entry: logstore.Entry{Name: e.Name, Size: -1}},
-		{Entry: logstore.Entry{Name: e.Name, Size: 1<<63 - 1}},
+		{Name: e.Name, Size: -1},
+		{Name: e.Name, Size: 1<<63 - 1},
 	} {
 		f.Add(must(json.Marshal(n)), true, sound, sound[slotBytes:])
 		f.Add(must(json.Marshal(n)), false, sound[:slotBytes+3], sound)

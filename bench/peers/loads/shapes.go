@@ -68,7 +68,7 @@ type builder[T any] interface{ Append(T) }
 // columnOf returns a column with a builder of type B.
 func columnOf[B builder[T], T any](name string, t arrow.DataType, value func(account, *rand.Rand) T) column {
 	return column{
-		Field: arrow.Field{Name: name, Type: t, Nullable: true},
+		Name: name, Type: t, Nullable: true,
 		fill: func(b array.Builder, accounts []account, r *rand.Rand) {
 			for _, a := range accounts {
 				b.(B).Append(value(a, r))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/bench/peers/internal/harness"
 	"github.com/deltaskip/deltaskip/bench/peers/internal/readrace"
@@ -43,13 +44,14 @@ func markdown(rows []row) string {
 	for _, r := range rows {
 		cells = append(cells, r.cells())
 	}
-	text := harness.Markdown(header, cells) + "\n"
+	var text strings.Builder
+	text.WriteString(harness.Markdown(header, cells) + "\n")
 	for _, place := range places {
 		speedups := map[string]float64{}
 		for _, r := range rows {
 			speedups[r.read] = r.from[place].Speedup()
 		}
-		text += readrace.Summary("From "+place, speedups)
+		text.WriteString(readrace.Summary("From "+place, speedups))
 	}
-	return text
+	return text.String()
 }

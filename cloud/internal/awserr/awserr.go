@@ -10,8 +10,7 @@ import (
 
 // Status returns the HTTP status of the server's response, or 0 if there was none.
 func Status(err error) int {
-	var r *awshttp.ResponseError
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*awshttp.ResponseError](err); ok {
 		return r.HTTPStatusCode()
 	}
 	return 0
@@ -19,8 +18,7 @@ func Status(err error) int {
 
 // Code returns the name that the server gives to the error, such as NoSuchBucket, or an empty string.
 func Code(err error) string {
-	var api smithy.APIError
-	if errors.As(err, &api) {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		return api.ErrorCode()
 	}
 	return ""

@@ -229,9 +229,7 @@ func (p *picture) write(w io.Writer) error {
 
 func fontStyle(size float64) chartdraw.Style {
 	return chartdraw.Style{
-		FontStyle: chartdraw.FontStyle{
-			Font: chartdraw.GetDefaultFont(), FontSize: size, FontColor: drawing.ColorFromHex("222222"),
-		},
+		Font: chartdraw.GetDefaultFont(), FontSize: size, FontColor: drawing.ColorFromHex("222222"),
 		TextWrap: chartdraw.TextWrapWord,
 	}
 }

@@ -83,7 +83,7 @@ func conflicted[T any](_ T, err error) (bool, error) {
 	return false, err
 }
 
-var byStatistics = conflict.CommitOptions{Options: conflict.Options{Mode: conflict.Stats}}
+var byStatistics = conflict.CommitOptions{Mode: conflict.Stats}
 
 var routes = []struct {
 	name          string

@@ -403,7 +403,7 @@ func TestSituationsOfPrograms(t *testing.T) {
 		var counters conflict.Counters
 		busy := deltalog.Open(&taken{store, 40}, deltalog.Options{})
 		o := conflict.CommitOptions{
-			Clock: &neverSleeping{now: time.UnixMilli(1)}, Options: conflict.Options{Observer: &counters},
+			Clock: &neverSleeping{now: time.UnixMilli(1)}, Observer: &counters,
 		}
 		c, err := conflict.NewCommitter(t.Context(), busy, o)
 		if err != nil {

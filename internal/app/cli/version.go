@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"runtime/debug"
+	"strings"
 )
 
 // cloudProgram is the package of the command that also opens object stores.
@@ -18,13 +19,14 @@ func buildVersion() string {
 	if !ok {
 		return cmp.Or(release, "unknown")
 	}
-	version := cmp.Or(release, info.Main.Version, "(devel)")
+	var version strings.Builder
+	version.WriteString(cmp.Or(release, info.Main.Version, "(devel)"))
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
-			version += ", commit " + s.Value
+			version.WriteString(", commit " + s.Value)
 		}
 	}
-	return version + ", " + info.GoVersion + ", " + storesOf(info.Path)
+	return version.String() + ", " + info.GoVersion + ", " + storesOf(info.Path)
 }
 
 // storesOf says which tables a program opens, given its package. Both programs are named deltaskip.

@@ -273,8 +273,10 @@ func TestInterruptionKeepsTheBatchesSoFar(t *testing.T) {
 		}
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
-		o := Options{Committed: func(int64, int64) { interrupt() }}
-		o.Progress = func(int64, int64) { time.Sleep(maxBatchAge / 3) }
+		o := Options{
+			Committed: func(int64, int64) { interrupt() },
+			Progress:  func(int64, int64) { time.Sleep(maxBatchAge / 3) },
+		}
 		result, err := f.try(ctx, o)
 		if !errors.Is(err, context.Canceled) || result.Commits != 1 || result.Repaired != 4 {
 			t.Fatalf("%+v, %v", result, err)

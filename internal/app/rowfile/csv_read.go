@@ -63,7 +63,7 @@ var emptyNote = `has "", which is the empty string. If it means NULL in this fil
 
 func newCSVDecoder(r reading, in io.Reader, name string, o *Options) *csvDecoder {
 	return &csvDecoder{
-		splitter: splitter{in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter}, reading: r, name: name, o: o,
+		in: in, maxBytes: o.MaxLineBytes, delimiter: o.CSV.Delimiter, reading: r, name: name, o: o,
 		values: dialect{decimalMark: o.CSV.DecimalMark, dateOrder: o.CSV.DateOrder, firstYear: o.CSV.FirstYear},
 		trim:   o.CSV.Trim, repeats: &repeatFinder{}, noted: map[string]bool{},
 	}

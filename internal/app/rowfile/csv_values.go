@@ -166,11 +166,12 @@ func (o *Options) advice(text string, t arrow.DataType) string {
 
 // nullAdvice returns the flags with which some texts are NULL.
 func nullAdvice(texts ...string) string {
-	advice := "if that means NULL, add"
+	var advice strings.Builder
+	advice.WriteString("if that means NULL, add")
 	for _, text := range texts {
-		advice += " --null " + shellword.Quote(text)
+		advice.WriteString(" --null " + shellword.Quote(text))
 	}
-	return advice
+	return advice.String()
 }
 
 // decimalMarkAdvice returns the flags with which a text is a number, or "".

@@ -120,7 +120,7 @@ func (s *Selector[T]) selectGroups(ctx context.Context, f *File) (groups []*cand
 	}
 	for g := may.Next(0); g >= 0; g = may.Next(g + 1) {
 		if s.Wanted.Next(z.rows(g)).Len() > 0 {
-			groups = append(groups, &candidate[T]{GroupRuns: GroupRuns{Number: int(g), First: z.cuts[g]}})
+			groups = append(groups, &candidate[T]{Number: int(g), First: z.cuts[g]})
 		}
 	}
 	return groups, nil

@@ -151,7 +151,7 @@ func (c *Cache) Index(file, variant string) any {
 // earlier calls for the index. Otherwise it returns nil. build returns nil if it fails. If the index has a method
 // Bytes, that replaces the given size. Callers that want an index while it is being built wait for it.
 func (c *Cache) BuildIndex(ctx context.Context, file, variant string, bytes int64, after int, build func() any) any {
-	e := &entry{file: file, key: key{class: indexes, variant: variant}, bytes: bytes + entryBytes}
+	e := &entry{file: file, class: indexes, variant: variant, bytes: bytes + entryBytes}
 	if e.bytes > largeIndex {
 		after = max(after, 1)
 	}

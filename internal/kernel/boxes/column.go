@@ -104,7 +104,7 @@ func (b *Builder) sorted(codes []int32) *Column {
 	for _, row := range order {
 		size += len(b.texts[row])
 	}
-	copies := &sortedTexts{List: List{Bytes: make([]byte, 0, size), Offsets: make([]int, 1, len(order)+1)}}
+	copies := &sortedTexts{Bytes: make([]byte, 0, size), Offsets: make([]int, 1, len(order)+1)}
 	for _, row := range order {
 		copies.AddText(b.texts[row])
 	}

@@ -240,7 +240,7 @@ func TestLocatedColumnsSkipToTheSameValues(t *testing.T) {
 func pagesOfRows(rows ...int64) (pages []Page) {
 	var first int64
 	for _, n := range rows {
-		pages = append(pages, Page{location: location{First: first, Rows: n}})
+		pages = append(pages, Page{First: first, Rows: n})
 		first += n
 	}
 	return pages

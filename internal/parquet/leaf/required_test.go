@@ -55,7 +55,7 @@ func (e *fieldEditor) appendField(out []byte, id int16, t ThriftType, parent str
 // editedStruct returns the struct with which b begins.
 func editedStruct(t *testing.T, b []byte, edits map[string]string) []byte {
 	t.Helper()
-	e := &fieldEditor{wire: wire{buf: b}, edits: edits}
+	e := &fieldEditor{buf: b, edits: edits}
 	out := e.appendValue(nil, ThriftStruct, "")
 	if e.err != nil || e.edited < len(edits) {
 		t.Fatalf("%q: %d fields were edited, %v", edits, e.edited, e.err)

@@ -198,7 +198,7 @@ func (e *Entries) AppendBits(dst []int64, from, to int) []int64 {
 // AppendMetadata appends the ColumnMetaData for a file that has Data at the given offset. It also returns the
 // size of the chunk before compression.
 func (c *StoredChunk) AppendMetadata(dst []byte, offset int64) (_ []byte, uncompressed int64, err error) {
-	m := &mover{wire: wire{buf: c.Metadata}, dst: dst, shift: offset - c.Offset}
+	m := &mover{buf: c.Metadata, dst: dst, shift: offset - c.Offset}
 	m.structField(ThriftStruct, func(id int16, t ThriftType) {
 		switch id {
 		case 6:
@@ -217,7 +217,7 @@ func (c *StoredChunk) AppendMetadata(dst []byte, offset int64) (_ []byte, uncomp
 
 // AppendOffsetIndex appends the OffsetIndex, if there is one, for a file that has Data at the given offset.
 func (c *StoredChunk) AppendOffsetIndex(dst []byte, offset int64) ([]byte, error) {
-	m := &mover{wire: wire{buf: c.offsets}, dst: dst, shift: offset - c.Offset}
+	m := &mover{buf: c.offsets, dst: dst, shift: offset - c.Offset}
 	if len(m.buf) == 0 {
 		return dst, nil
 	}

@@ -484,7 +484,7 @@ func (m *merge) answers(n int, result Result, err error) []answer {
 	for i, one := range m.members {
 		a := &answers[i]
 		if one.refused != nil {
-			*a = answer{Result: Result{Attempts: result.Attempts}, err: one.refused}
+			*a = answer{Attempts: result.Attempts, err: one.refused}
 		} else if err == nil {
 			counts := m.outcome.counts[i]
 			a.RowsDeleted = counts.deleted

@@ -124,7 +124,7 @@ func (m *merge) answersAfterLosses(result Result) []answer {
 	for i, one := range m.members {
 		switch {
 		case m.refusals[one] != nil:
-			answers[i] = answer{Result: Result{Attempts: result.Attempts}, err: m.refusals[one]}
+			answers[i] = answer{Attempts: result.Attempts, err: m.refusals[one]}
 		case hasLoss[i] || slices.ContainsFunc(one.keyOf, waits):
 			answers[i].route = afterGroup
 			for _, key := range one.keyOf {

@@ -14,7 +14,7 @@ func TestAProofHoldsOnlyForTheSameFileAndDefinition(t *testing.T) {
 	}
 	newSubject := func() *subject {
 		values := map[string]*string{"site": new("north"), "day": nil}
-		return &subject{Add: action.Add{Path: "a", Size: 1, ModificationTime: 1, PartitionValues: values}}
+		return &subject{Path: "a", Size: 1, ModificationTime: 1, PartitionValues: values}
 	}
 	for _, tt := range []struct {
 		name   string

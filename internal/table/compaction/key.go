@@ -152,20 +152,21 @@ const sortedTag = "deltaskip.sorted"
 // orderName identifies the columns of a key, and the way in which appendKey encodes them.
 func orderName(columns []*schema.Column) string {
 	const encoding = 1
-	text := fmt.Sprint(encoding)
+	var text strings.Builder
+	fmt.Fprint(&text, encoding)
 	for _, c := range columns {
 		var path []string
 		for _, name := range c.Physical {
 			path = append(path, unicode15.Quote(name))
 		}
-		text += " [" + strings.Join(path, " ") + "]"
+		text.WriteString(" [" + strings.Join(path, " ") + "]")
 		switch c.Type.Kind {
 		case schema.Byte, schema.Short, schema.Integer, schema.Long:
 		default:
-			text += c.Type.String()
+			text.WriteString(c.Type.String())
 		}
 	}
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text)))
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(text.String())))
 }
 
 func tagSorted(add *action.Add, order string, s span) {

@@ -33,7 +33,7 @@ func TestALimitEndsTheSelection(t *testing.T) {
 		{name: "no statistics", file: File{Add: &action.Add{}, AllMatch: true}, limit: 1, want: all},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			p := &plan{Query: Query{Limit: tt.limit}}
+			p := &plan{Limit: tt.limit}
 			p.version.FileCount = func() int64 { return all }
 			p.version.parts = func(_ context.Context, _ predicate.Expr, visit live.PartVisitor) error {
 				for _, i := range []int{0, 0, 1, 2, 3} { // the selection begins twice, as after damage

@@ -27,7 +27,7 @@ func TestLiveHeapIsWithinTheLimitPlusThePausedLoops(t *testing.T) {
 		"both":                   {table: largeFiles, paused: 4, running: 16},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			link := &link{condition: condition{memory: limit}}
+			link := &link{memory: limit}
 			store := link.connect(c.table.shared(t))
 			before := heap.Live()
 			table := link.open(t, store)

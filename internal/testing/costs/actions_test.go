@@ -124,7 +124,7 @@ func TestAddsWithOneMissingText(t *testing.T) {
 	tb.format.pageBytes = 100 << 10
 	tb.writePadded(t, 0, tb.rows())
 	tb.writeLaterCommits(t)
-	fixed := &settings{line: line{trip: roundTrip}, workers: 1, aheadBytes: 4 * mib}
+	fixed := &settings{trip: roundTrip, workers: 1, aheadBytes: 4 * mib}
 	tb.tryAll(t, []route{{name: "Adds", run: readAdds, chunks: (*table).addChunks, full: fixed}})
 }
 
@@ -133,6 +133,6 @@ func TestAddsOfALargeRowGroupAreStreamed(t *testing.T) {
 	tb := newPagedTable(t, &model{seed: 4, files: 12_000, columns: 16, texts: true}, true)
 	tb.format.codec = compress.Codecs.Uncompressed
 	tb.writePadded(t, 0, tb.rows())
-	fixed := &settings{line: line{trip: roundTrip}, workers: 1, aheadBytes: mib, pause: shortPause}
+	fixed := &settings{trip: roundTrip, workers: 1, aheadBytes: mib, pause: shortPause}
 	tb.tryAll(t, []route{{name: "Adds", run: readAdds, chunks: (*table).addChunks, full: fixed}})
 }

@@ -27,7 +27,7 @@ func TestCountReadsOnlyNumbers(t *testing.T) {
 			}
 		}
 		simulate(t, fmt.Sprint("files=", files), func(t *testing.T) {
-			far := &remote{Store: tb.store, line: line{trip: roundTrip}, responses: map[string][]span{}}
+			far := &remote{Store: tb.store, trip: roundTrip, responses: map[string][]span{}}
 			o := deltaskip.Options{NoMaintenance: true, MaxFileBytes: 8 << 20} // too little for the adds of many
 			table := must(deltaskip.Open(t.Context(), far, o))
 			defer table.Close()

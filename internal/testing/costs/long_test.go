@@ -16,7 +16,7 @@ func (tb *table) fullListings() []route {
 	if tb.shape() != longShape {
 		return nil
 	}
-	s := &settings{line: line{trip: roundTrip, early: true}, workers: 1, pause: shortPause}
+	s := &settings{trip: roundTrip, early: true, workers: 1, pause: shortPause}
 	if tb.seed/shapes%2 == 0 {
 		return []route{{name: "FullListing", run: listWithoutGrowth, leaves: listedLeaves, full: s, local: true}}
 	}

@@ -42,7 +42,7 @@ func (tb *table) tryQuery(t *testing.T, r route, q query) {
 	if tb.laterFiles > 0 {
 		tb.writeLaterCommits(t)
 	}
-	r.full = &settings{line: line{trip: roundTrip, early: true}, workers: 3, aheadBytes: 2 * mib, pause: shortPause}
+	r.full = &settings{trip: roundTrip, early: true, workers: 3, aheadBytes: 2 * mib, pause: shortPause}
 	r.query = q
 	tb.tryAll(t, []route{r})
 }

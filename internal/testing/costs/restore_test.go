@@ -73,7 +73,7 @@ func (c undoneCommit) undo(t *testing.T, files int) (cost restoreCosts) {
 		groups = append(groups, tb.groups...)
 	}
 	simulate(t, fmt.Sprintf("%s/files=%d", c.name, files), func(t *testing.T) {
-		far := &remote{Store: tb.store, line: line{trip: roundTrip}, responses: map[string][]span{}}
+		far := &remote{Store: tb.store, trip: roundTrip, responses: map[string][]span{}}
 		table := must(deltaskip.Open(t.Context(), far, deltaskip.Options{NoMaintenance: true}))
 		defer table.Close()
 		var before, after runtime.MemStats

@@ -77,7 +77,7 @@ func (tb *table) writePadded(t testing.TB, version int, rows []int) []byte {
 
 // openRemote returns a snapshot that lasts until the end of the test, which must run in simulated time.
 func (tb *table) openRemote(t *testing.T, early bool, aheadBytes int64) (*deltalog.Snapshot, *remote) {
-	far := &remote{Store: tb.store, line: line{trip: roundTrip, early: early}, responses: map[string][]span{}}
+	far := &remote{Store: tb.store, trip: roundTrip, early: early, responses: map[string][]span{}}
 	log := deltalog.Open(far, deltalog.Options{Workers: 2, Checkpoint: checkpoint.Options{AheadBytes: aheadBytes}})
 	s := must(log.Snapshot(t.Context(), deltalog.SnapshotOptions{}))
 	t.Cleanup(func() { s.Close() })

@@ -33,11 +33,9 @@ func newSettings(r *rand.Rand, route route) settings {
 		return *route.full
 	}
 	s := settings{
-		line: line{
-			trip:    oneOf(r, 10*time.Millisecond, 30*time.Millisecond),
-			perByte: oneOf(r, 0, 0, time.Nanosecond, 8*time.Nanosecond),
-			early:   r.IntN(2) == 0,
-		},
+		trip:       oneOf(r, 10*time.Millisecond, 30*time.Millisecond),
+		perByte:    oneOf(r, 0, 0, time.Nanosecond, 8*time.Nanosecond),
+		early:      r.IntN(2) == 0,
 		workers:    oneOf(r, 1, 1, 2, 2, 4, 8),
 		aheadBytes: oneOf[int64](r, 0, 0, 1<<20, 2<<20, 4<<20),
 	}

@@ -21,7 +21,7 @@ func TestVacuumReadsNoStatistics(t *testing.T) {
 	m := &model{seed: 3, files: 5000, laterFiles: 3, columns: 2, texts: true, structs: true}
 	tb := writePagedTable(t, m, true)
 	simulate(t, "FindUnused", func(t *testing.T) {
-		far := &remote{Store: tb.store, line: line{trip: roundTrip}, responses: map[string][]span{}}
+		far := &remote{Store: tb.store, trip: roundTrip, responses: map[string][]span{}}
 		log := deltalog.Open(walkableRemote{far}, deltalog.Options{})
 		must(maintenance.FindUnused(t.Context(), log, maintenance.FilesOptions{}))
 		g := tb.groups[0]

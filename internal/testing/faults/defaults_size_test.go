@@ -360,8 +360,7 @@ var joiningRoutes = map[string]func(logstore.Store, deltaskip.Options) (_ padded
 
 func grouping(reads bool) func(logstore.Store, deltaskip.Options) (padded, func()) {
 	return func(store logstore.Store, o deltaskip.Options) (padded, func()) {
-		options := conflict.GroupOptions{ShareVersions: true}
-		options.Mode = conflict.Stats
+		options := conflict.GroupOptions{ShareVersions: true, Mode: conflict.Stats}
 		g := must(conflict.NewGroupCommitter(ctx, deltalog.Open(store, o.Log), options))
 		return func(id int64, pad action.Action) error {
 			txn := must(g.Begin(ctx))

@@ -163,8 +163,10 @@ func TestCommittersStayWithinSharedLimit(t *testing.T) {
 	const tables, commits, files, bytes = 12, 3, 1000, 4 << 20
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		o := conflict.GroupOptions{SharedLimit: conflict.NewSharedLimit(bytes, 0)}
-		o.Cache = conflict.NewWinnerCache(bytes)
+		o := conflict.GroupOptions{
+			SharedLimit: conflict.NewSharedLimit(bytes, 0),
+			Cache:       conflict.NewWinnerCache(bytes),
+		}
 		var stores []logstore.Store
 		var committers []*conflict.GroupCommitter
 		for range tables {

@@ -100,10 +100,12 @@ func (p *groupPlay) create() {
 }
 
 func (p *groupPlay) committer(store logstore.Store) *conflict.GroupCommitter {
-	o := conflict.GroupOptions{ShareVersions: true, MaxDelay: time.Millisecond}
-	o.Mode = conflict.Stats
-	o.SkipProbe = true
-	o.Random = func() float64 { return 0.5 }
+	o := conflict.GroupOptions{
+		ShareVersions: true, MaxDelay: time.Millisecond,
+		Mode:      conflict.Stats,
+		SkipProbe: true,
+		Random:    func() float64 { return 0.5 },
+	}
 	g, err := conflict.NewGroupCommitter(p.t.Context(), deltalog.Open(store, deltalog.Options{}), o)
 	p.ok(err)
 	return g

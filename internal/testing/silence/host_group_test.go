@@ -29,8 +29,7 @@ func passAWinner(t *testing.T, checks conflict.Options) {
 			t.Fatal(err)
 		}
 		defer table.Close()
-		o := conflict.GroupOptions{MaxDelay: time.Second}
-		o.Options = checks
+		o := conflict.GroupOptions{MaxDelay: time.Second, Options: checks}
 		o.Mode = conflict.Exact
 		c, err := conflict.OpenCommitter(ctx, store, o)
 		if err != nil {

@@ -99,7 +99,7 @@ func newProgram(t *testing.T, seed uint64) *program {
 	d := newDice(seed, 8)
 	store := &storetest.Mem{}
 	r := &run{
-		Config: Config{Seed: seed}, works: map[string]*work{}, acks: map[string]int64{},
+		Seed: seed, works: map[string]*work{}, acks: map[string]int64{},
 		open:  map[string][]*conflict.OutcomeUnknownError{},
 		level: pick(d, conflict.Serializable, conflict.Serializable, conflict.WriteSerializable), faulty: d.once(3),
 		world: &world{
@@ -428,7 +428,7 @@ func (w *writer) operateByHand(ctx context.Context, name string, number int64) e
 		return err
 	}
 	t.kind = "by hand"
-	o := conflict.CommitOptions{Options: conflict.Options{Workers: 1}, SkipProbe: true}
+	o := conflict.CommitOptions{Workers: 1, SkipProbe: true}
 	committer, err := conflict.NewCommitter(ctx, deltalog.Open(w.distant(), deltalog.Options{}), o)
 	if err != nil {
 		return err

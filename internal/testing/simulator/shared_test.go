@@ -107,7 +107,7 @@ func newCrowd(seed uint64) *crowd {
 	d := newDice(seed, 11)
 	return &crowd{
 		run: &run{
-			Config: Config{Seed: seed}, works: map[string]*work{}, acks: map[string]int64{},
+			Seed: seed, works: map[string]*work{}, acks: map[string]int64{},
 			open:  map[string][]*conflict.OutcomeUnknownError{},
 			level: pick(d, conflict.Serializable, conflict.WriteSerializable), faulty: !d.once(3),
 			world: &world{

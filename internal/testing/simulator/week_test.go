@@ -361,7 +361,7 @@ func (w *week) play(length time.Duration) {
 	}
 	var all sync.WaitGroup
 	o := conflict.CommitOptions{
-		Options: conflict.Options{Mode: conflict.Stats, Workers: 1}, SkipProbe: true,
+		Mode: conflict.Stats, Workers: 1, SkipProbe: true,
 		Random: func() float64 { return roll(w, func(d dice) float64 { return d.Float64() }) },
 	}
 	var groups []*conflict.GroupCommitter

@@ -726,7 +726,7 @@ func TestChangesOfSharedVersionsWithoutChangeData(t *testing.T) {
 	first, ctx := newStock(t, d), t.Context()
 	first.add(`{"id":1}`, `{"id":2}`, `{"id":3}`, `{"id":4}`, `{"id":5}`)
 	first.add(`{"id":6}`)
-	own := deltaskip.UpsertOptions{Keys: []string{"id"}, Options: deltaskip.ChangeOptions{OwnVersion: true}}
+	own := deltaskip.UpsertOptions{Keys: []string{"id"}, OwnVersion: true}
 	var alone deltaskip.ChangeResult
 	calls := []func(s stock) error{
 		func(s stock) error { _, err := s.Upsert(ctx, rowOfStock(t, `{"id":10}`), "id"); return err },

@@ -286,7 +286,7 @@ func TestABudgetBoundsUpsertsWhoseGroupsGiveWay(t *testing.T) {
 		const budget, callers = 5 * time.Second, 32
 		_, store := purses(t, 10)
 		table := besideSpark(t, store, true)
-		o := deltaskip.UpsertOptions{Keys: byID.Keys, Options: deltaskip.ChangeOptions{Budget: budget}}
+		o := deltaskip.UpsertOptions{Keys: byID.Keys, Budget: budget}
 		o.ReplaceAllMatches = true // the rival repeats its key
 		began := time.Now()
 		var all sync.WaitGroup

@@ -223,12 +223,12 @@ func TestRacingUpserts(t *testing.T) {
 			}
 			defer other.Close()
 			var once sync.Once
-			o := change.UpsertOptions{Keys: []string{"id"}, KeepUnchanged: strings.Contains(tt.name, "stay")}
-			o.Progress = func(p change.Progress) {
-				if p.FilesDone == p.Files {
-					once.Do(func() { tt.meanwhile(t, other) })
-				}
-			}
+			o := change.UpsertOptions{Keys: []string{"id"}, KeepUnchanged: strings.Contains(tt.name, "stay"),
+				Progress: func(p change.Progress) {
+					if p.FilesDone == p.Files {
+						once.Do(func() { tt.meanwhile(t, other) })
+					}
+				}}
 			result, err := table.UpsertWith(t.Context(), o, rowsOf(t, tt.rows, userRows.Fields()...))
 			if err != nil {
 				t.Fatal(err)
@@ -299,7 +299,7 @@ func TestConcurrentUpserts(t *testing.T) {
 						}
 						o := change.UpsertOptions{
 							Keys: []string{"id"}, Deleted: "gone", KeepUnchanged: r.IntN(3) == 0,
-							Options: deltaskip.ChangeOptions{Clock: hastyClock{}},
+							Clock: hastyClock{},
 						}
 						batch := rowsOf(t, "["+strings.Join(rows, ",")+"]", append(userRows.Fields(),
 							arrow.Field{Name: "gone", Type: arrow.FixedWidthTypes.Boolean})...)

@@ -94,7 +94,7 @@ const respelledColumns = "f float DEFAULT (rand()), j json DEFAULT (json_object(
 func (s *shop) createTables() {
 	s.sql(createSignals)
 	for _, name := range []string{"t_open", "t_open_wide", "t_hiding", "t_hiding_wide"} {
-		t := &shopTable{sourceTable: sourceTable{name: name, columns: map[string]string{"n": "integer"}}}
+		t := &shopTable{name: name, columns: map[string]string{"n": "integer"}}
 		s.tables = append(s.tables, t)
 		s.sql("CREATE TABLE %s (id integer PRIMARY KEY, n integer DEFAULT 0, %s)", name, respelledColumns)
 		s.addWitnesses(t)

@@ -227,7 +227,7 @@ func (a *application) migrate(t *sourceTable) {
 func awaitEquality(t *testing.T, source *database, lake string, servers ...*server) {
 	const patience = 150 // comparisons
 	failures := 0
-	for _, name := range strings.Fields(source.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")) {
+	for name := range strings.FieldsSeq(source.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")) {
 		if name == "debezium_signal" {
 			continue
 		}

@@ -508,21 +508,22 @@ func racesInWords(commits []chart.Commit) string {
 		fared[c.Outcome]++
 	}
 	raced := len(commits) - fared[""] - fared["untold"]
-	text := fmt.Sprintf("%d of %s raced", raced, base.Count(len(commits), "commit"))
+	var text strings.Builder
+	fmt.Fprintf(&text, "%d of %s raced", raced, base.Count(len(commits), "commit"))
 	sign := ": "
 	for _, o := range []struct{ outcome, words string }{
 		{"ok", "without a conflict"}, {"avoidable", "with a conflict that statistics avoid"}, {"conflict",
 			"with a conflict"}, {"?", "with an unknown outcome"},
 	} {
 		if n := fared[o.outcome]; n > 0 {
-			text += fmt.Sprintf("%s%d %s", sign, n, o.words)
+			fmt.Fprintf(&text, "%s%d %s", sign, n, o.words)
 			sign = ", "
 		}
 	}
 	if n := fared["untold"]; n > 0 {
-		text += fmt.Sprintf("; not known for %d", n)
+		fmt.Fprintf(&text, "; not known for %d", n)
 	}
-	return text
+	return text.String()
 }
 
 func newChartCommit(info conflict.WinnerInfo, race *history.Race) chart.Commit {
