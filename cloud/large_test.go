@@ -18,7 +18,6 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/doctor"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/maintenance"
 )
@@ -48,7 +47,9 @@ func noise(r *rand.ChaCha8, firstID, rows int, sums map[int64]uint32) arrow.Reco
 // An append, an upsert, a compaction and a checkpoint each write a large file while one request in twenty fails. They
 // succeed, the table has the right rows, and no unfinished upload is left.
 func TestLargeFilesBehindFaults(t *testing.T) {
-	allcases.SkipUnlessWanted(t)
+	if testing.Short() {
+		t.Skip("short tests don't wait for busy servers")
+	}
 	rows := *fileMiB << 20 / rowBytes
 	eachVendor(t, func(t *testing.T, s *server) {
 		direct, folder := s.start(t), fmt.Sprintf("tables/%d/t", folders.Add(1))

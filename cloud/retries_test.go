@@ -17,7 +17,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/store/sink"
-	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -213,7 +212,9 @@ func TestLargeFileOfAnotherWriter(t *testing.T) {
 
 // Invariant 3.
 func TestReadsOfABusyServerEnd(t *testing.T) {
-	allcases.SkipUnlessWanted(t)
+	if testing.Short() {
+		t.Skip("short tests don't wait for busy servers")
+	}
 	eachVendor(t, func(t *testing.T, s *server) {
 		var requests atomic.Int64
 		store := s.open(t, planned(t, s.start(t), func(*http.Request) fault {

@@ -76,14 +76,17 @@ func (s *busyService) start(t *testing.T, period time.Duration) (stop func()) {
 			t.Error(err)
 		}
 	}
-	o := conflict.GroupOptions{ShareVersions: true, MaxDelay: time.Millisecond,
-		Mode:     conflict.Stats,
-		Observer: &s.events,
+	o := conflict.GroupOptions{
+		ShareVersions: true,
+		MaxDelay:      time.Millisecond,
+		Mode:          conflict.Stats,
+		Observer:      &s.events,
 		Moved: func(c *deltalog.Commit) {
 			if c != nil {
 				running.Go(func() { maintain(c.Version) })
 			}
-		}}
+		},
+	}
 	s.committer, err = conflict.NewGroupCommitter(t.Context(), log, o)
 	s.ok(err)
 

@@ -70,7 +70,7 @@ func TestStatisticsOfManyTables(t *testing.T) {
 	if t.Logf("%d files were compared, %d differ", compared, different); compared < 2000 && allcases.Wanted() {
 		t.Errorf("only %d files were compared", compared)
 	}
-	if different*100 > compared {
+	if different*allcases.Share(10, 100) > compared { // a share may have all the tables that differ
 		t.Errorf("%d of %d files have other statistics", different, compared)
 	}
 }

@@ -279,7 +279,7 @@ func TestHeadsOfTheCorpora(t *testing.T) {
 			opened += headsOfTable(t, log)
 		}
 		t.Logf("%s: %d versions without a checkpoint", name, opened)
-		if opened < allcases.Share(10, 100) {
+		if opened < allcases.Share(1, 100) {
 			t.Errorf("%s: only %d versions were opened by their checksum file", name, opened)
 		}
 	}

@@ -17,8 +17,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// These tests try all short logs. Each version between the first and the last has each form of checkpoint, and each of
-// them is the oldest one to retain. There are no checksum files, which could make up for a wrong choice.
+// With all cases, these tests try all short logs. Each version between the first and the last has each form of
+// checkpoint, and each of them is the oldest one to retain. There are no checksum files, which could make up for a
+// wrong choice.
 //
 // Invariants 1, 2 and 5.
 

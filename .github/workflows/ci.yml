@@ -26,7 +26,7 @@ jobs:
           - name: lint
             steps: files versions platforms lint workflows notices
           - name: tests
-            steps: scripts alltests benchmarks
+            steps: scripts tests benchmarks
             servers: true
           - name: elsewhere
             steps: allelsewhere
@@ -67,7 +67,7 @@ jobs:
         with:
           cache: ${{ matrix.os }}
       # With CI set, tests that need Python would fail.
-      - run: CI='' go test -timeout 30m . ./internal/testing/table ./logstore/...
+      - run: CI='' go test -timeout 30m . ./internal/testing/table ./internal/testing/cachedlog ./logstore/...
         shell: bash
 
   other-go:

@@ -168,14 +168,17 @@ func TestPlacedRowsAfterAConflict(t *testing.T) {
 			store, table, want := twoLargeFiles(t, ways["rewriting"])
 			other, list := create(t, store, ways["rewriting"]), []row{{5, 2, 5}, {7, 1, 7}, {1, 1, 1}}
 			var last change.Progress
-			o := change.UpsertOptions{Keys: []string{"id"}, ReplaceAllMatches: tt.repeatsKey,
+			o := change.UpsertOptions{
+				Keys:              []string{"id"},
+				ReplaceAllMatches: tt.repeatsKey,
 				Progress: func(p change.Progress) {
 					if last = p; p.Attempt == 1 && p.FilesDone == 2 {
 						if err := tt.other(t, other); err != nil {
 							t.Error(err)
 						}
 					}
-				}}
+				},
+			}
 			result, err := table.UpsertWith(t.Context(), o, batchOf(list...))
 			if err != nil || result.Attempts != 2 || result.FilesKept != tt.kept || result.RowsInserted != 3 ||
 				last.FilesDone != last.Files || last.RowsDeleted != result.RowsDeleted {

@@ -459,11 +459,10 @@ func TestTurnsAdaptToSlowBuilds(t *testing.T) {
 	bounds := waitBounds{median: 6 * writing}
 	bounds.check(t, func(t *testing.T, seed uint64) time.Duration {
 		s := newJoinedService(t, seed%2 == 0, seed, writing)
-		if allcases.Wanted() { // such replicas may need minutes to settle, so the short run only checks the results
+		if allcases.Wanted() { // such replicas may need minutes to settle, so the default run only checks the results
 			s.serve(2*settling, s.sendMixed)
-			for end := time.Now().Add(forever); !s.writes.rotates() && time.Now().Before(end); {
-				s.sendMixed()
-			}
+			end := time.Now().Add(forever) // a run that never settles counts against the median
+			s.serveUntil(func() bool { return s.writes.rotates() || !time.Now().Before(end) }, s.sendMixed)
 		}
 		longest := s.longestWait(s.serve(observed(), s.sendMixed))
 		s.verify(s.entries)

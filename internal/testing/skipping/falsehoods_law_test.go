@@ -126,7 +126,7 @@ func drawDefinition(random *rand.Rand) (d deltaskip.Definition) {
 	return d
 }
 
-// Each route meets each falsehood, on a random kind of table. Invariant 10 of package change.
+// With all cases, each route meets each falsehood, on a random kind of table. Invariant 10 of package change.
 func TestChangesTakeOnlyMatchingRows(t *testing.T) {
 	for seed := range allcases.Share(1, 8) {
 		random := rand.New(rand.NewPCG(uint64(seed), 1))

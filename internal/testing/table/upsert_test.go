@@ -223,12 +223,15 @@ func TestRacingUpserts(t *testing.T) {
 			}
 			defer other.Close()
 			var once sync.Once
-			o := change.UpsertOptions{Keys: []string{"id"}, KeepUnchanged: strings.Contains(tt.name, "stay"),
+			o := change.UpsertOptions{
+				Keys:          []string{"id"},
+				KeepUnchanged: strings.Contains(tt.name, "stay"),
 				Progress: func(p change.Progress) {
 					if p.FilesDone == p.Files {
 						once.Do(func() { tt.meanwhile(t, other) })
 					}
-				}}
+				},
+			}
 			result, err := table.UpsertWith(t.Context(), o, rowsOf(t, tt.rows, userRows.Fields()...))
 			if err != nil {
 				t.Fatal(err)

@@ -1,0 +1,3 @@
+package predicate
+
+import _ "github.com/deltaskip/deltaskip/internal/testing/seeded"
