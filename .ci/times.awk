@@ -13,7 +13,8 @@ NF == 5 {
 	spent[$1, kind] += $3 + $4
 	spent["all", kind] += $3 + $4
 	if (kind == "test") {
-		packages[$1 ": " (index($5, top) == 1 ? substr($5, length(top) + 1) : $5)] += $3 + $4
+		folder = index($5, top) == 1 ? "." substr($5, length(top) + 1) : $5
+		packages[$1 ": " folder] += $3 + $4
 	}
 }
 
