@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
 	"github.com/deltaskip/deltaskip/internal/store/useragent"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // ClientOptions configure a client. The zero value works for a server without authentication.
@@ -102,7 +102,7 @@ func NewClient(server string, o ClientOptions) (*Client, error) {
 	return &Client{base: base + apiPath + deltaPath, o: o}, nil
 }
 
-var protocolVersions = regexp.MustCompile(`(?i)(protocol|supported).versions?`)
+var protocolVersions = lazy.Regexp(`(?i)(protocol|supported).versions?`)
 
 // negotiate makes sure that the server has this version of the API. It asks the server once.
 func (c *Client) negotiate(ctx context.Context, catalog string) error {
@@ -121,7 +121,7 @@ func (c *Client) negotiate(ctx context.Context, catalog string) error {
 	if e := answerTo(err); e != nil {
 		noRoute := e.Status == http.StatusNotFound && !e.is("NoSuchCatalog") && !e.is("NotFound")
 		// A server that supports none of our versions of the API names its own.
-		otherVersions := e.Status == http.StatusBadRequest && protocolVersions.MatchString(e.Message)
+		otherVersions := e.Status == http.StatusBadRequest && protocolVersions().MatchString(e.Message)
 		switch {
 		case noRoute, otherVersions, e.Status == http.StatusNotImplemented:
 			return fmt.Errorf("catalog: %w: %w", ErrTooOld, err)

@@ -174,7 +174,7 @@ func (u *Unused) search(ctx context.Context, retained int64) error {
 			u.Waiting++
 			u.WaitUntil = g.lastRemoved.Add(g.now.Sub(g.cutoff))
 		}
-		abandoned := incomplete.MatchString(path.Base(e.Name)) && e.ModTime.Before(g.now.Add(-day))
+		abandoned := incomplete().MatchString(path.Base(e.Name)) && e.ModTime.Before(g.now.Add(-day))
 		if g.has(e) || abandoned {
 			u.Files = append(u.Files, e)
 		}

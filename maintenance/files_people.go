@@ -2,12 +2,12 @@ package maintenance
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -29,17 +29,17 @@ const (
 )
 
 // writersName matches the names, without folders, that Delta writers give to files.
-var writersName = regexp.MustCompile(
+var writersName = lazy.Regexp(
 	`^(` + parquetPattern + `|` + vectorsPattern + `|` + trinoPattern + `)(` + auxiliaryPattern + `)?$`)
 
 // isWritersFile reports whether a file has a name and a folder that a Delta writer would choose. The name alone isn't
 // enough: a backup has it, too, and so does what Spark exports into a subfolder.
 func isWritersFile(m *action.Metadata, name string) bool {
 	dir, base := path.Split(strings.TrimPrefix(name, changeDataDir))
-	if incomplete.MatchString(base) {
+	if incomplete().MatchString(base) {
 		return true
 	}
-	if !writersName.MatchString(base) {
+	if !writersName().MatchString(base) {
 		return false
 	}
 	folders := strings.FieldsFunc(dir, func(r rune) bool { return r == '/' })
@@ -54,7 +54,7 @@ func isWritersFile(m *action.Metadata, name string) bool {
 // usualPrefix is the length of a random prefix in a table that sets none.
 const usualPrefix = 2
 
-var alphanumeric = regexp.MustCompile(`^[0-9A-Za-z]+$`)
+var alphanumeric = lazy.Regexp(`^[0-9A-Za-z]+$`)
 
 // isRandomPrefix reports whether a folder may be one that writers choose at random. In other tables, a short name such
 // as v1 is a person's choice.
@@ -63,7 +63,7 @@ func isRandomPrefix(m *action.Metadata, folder string) bool {
 		return false
 	}
 	hasChosenLength := strconv.Itoa(len(folder)) == m.Configuration["delta.randomPrefixLength"]
-	return (len(folder) == usualPrefix || hasChosenLength) && alphanumeric.MatchString(folder)
+	return (len(folder) == usualPrefix || hasChosenLength) && alphanumeric().MatchString(folder)
 }
 
 // hasRandomPrefixes reports whether writers put a table's files into random folders. Column mapping makes them do so.

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -36,7 +36,7 @@ func FirstFile(ctx context.Context, log *deltalog.Log) (string, error) {
 }
 
 // incomplete matches the names that the stores of this library give to files while they write them.
-var incomplete = regexp.MustCompile(`^\.(.+\.[0-9a-f]{16}|(part|doctor)-.+)\.tmp$`)
+var incomplete = lazy.Regexp(`^\.(.+\.[0-9a-f]{16}|(part|doctor)-.+)\.tmp$`)
 
 // A tableFolder says which files in a table's folder belong to its data.
 type tableFolder struct {

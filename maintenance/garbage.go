@@ -7,7 +7,6 @@ import (
 	"iter"
 	"log/slog"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
 	"github.com/deltaskip/deltaskip/internal/store/volume"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -292,15 +292,15 @@ func (g *garbage) has(e logstore.Entry) bool {
 
 // These match the names that Delta's writers give to files of deletion vectors and of change data.
 var (
-	prefixedFile = regexp.MustCompile(
+	prefixedFile = lazy.Regexp(
 		`^(?:([0-9A-Za-z]+)/)?(deletion_vector_[0-9a-f-]{36}\.bin|cdc-\d+-[0-9a-f-]{36}[^/]*\.parquet)$`)
-	changeDataFile = regexp.MustCompile(`^` + changeDataDir + `(.+/)?(cdc|part)-\d+-[0-9a-f-]{36}[^/]*\.parquet$`)
+	changeDataFile = lazy.Regexp(`^` + changeDataDir + `(.+/)?(cdc|part)-\d+-[0-9a-f-]{36}[^/]*\.parquet$`)
 )
 
 // isPrefixedFile reports whether a name is that of deletion vectors or change data, in the table's directory or under a
 // random prefix. A copy in another directory is somebody's backup.
 func isPrefixedFile(m *action.Metadata, name string) bool {
-	match := prefixedFile.FindStringSubmatch(name)
+	match := prefixedFile().FindStringSubmatch(name)
 	return match != nil && (match[1] == "" || isRandomPrefix(m, match[1]))
 }
 
@@ -312,8 +312,8 @@ func (g *garbage) isOwn(e logstore.Entry) bool {
 	if g.removed.has(e.Name) || filename.IsOf(m.ID, strings.TrimPrefix(e.Name, changeDataDir)) {
 		return true
 	}
-	ofDelta := changeDataFile.MatchString(e.Name) || isPrefixedFile(m, e.Name) ||
-		incomplete.MatchString(path.Base(e.Name))
+	ofDelta := changeDataFile().MatchString(e.Name) || isPrefixedFile(m, e.Name) ||
+		incomplete().MatchString(path.Base(e.Name))
 	return ofDelta && m.CreatedTime != nil && e.ModTime.UnixMilli() >= *m.CreatedTime
 }
 

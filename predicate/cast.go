@@ -585,7 +585,7 @@ func (b *binder) specialDatetime(cast *Cast, s string) Expr {
 		name = "current_timestamp"
 	}
 	// The day depends on the clock, and the start of the day depends on the time zone.
-	fn := registry[name]
+	fn := registry()[name]
 	lo, hi, err := fn.between(b.env, nil, schema.Type{
 		Kind: map[string]schema.Kind{"current_date": schema.Date, "current_timestamp": schema.Timestamp}[name],
 	})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/deltaskip/deltaskip/internal/value/monotone"
 	"github.com/deltaskip/deltaskip/schema"
@@ -12,26 +13,33 @@ import (
 // Lookup finds a function by its name or an alias, in any letter case. It always returns the same pointer for the same
 // function.
 func Lookup(name string) (*Function, bool) {
-	f, ok := registry[strings.ToLower(name)]
+	f, ok := registry()[strings.ToLower(name)]
 	return f, ok
 }
 
-var registry = map[string]*Function{}
+// registry returns the functions by their names and aliases. It builds the map on its first call, because many
+// predicates call no function.
+var registry func() map[string]*Function
 
-func init() {
-	register(stringFunctions, stringAliases)
-	register(regexpFunctions, regexpAliases)
-	register(mathFunctions, mathAliases)
-	register(datetimeFunctions, datetimeAliases)
-	register(hashFunctions, nil)
-	register(rewrittenFunctions(), rewrittenAliases)
-	register(nestedFunctions, nil)
-	register(collectionFunctions, collectionAliases)
-	register(opaqueFunctions(), nil)
+// Functions refer to the registry, so assigning it in its declaration would be an initialization cycle.
+func init() { registry = sync.OnceValue(newRegistry) }
+
+func newRegistry() map[string]*Function {
+	all := map[string]*Function{}
+	register(all, stringFunctions, stringAliases)
+	register(all, regexpFunctions, regexpAliases)
+	register(all, mathFunctions, mathAliases)
+	register(all, datetimeFunctions, datetimeAliases)
+	register(all, hashFunctions, nil)
+	register(all, rewrittenFunctions(), rewrittenAliases)
+	register(all, nestedFunctions, nil)
+	register(all, collectionFunctions, collectionAliases)
+	register(all, opaqueFunctions(), nil)
+	return all
 }
 
-// register adds functions to the registry. aliases maps each alias to the name of its function.
-func register(functions []Function, aliases map[string]string) {
+// register adds functions to all. aliases maps each alias to the name of its function.
+func register(all map[string]*Function, functions []Function, aliases map[string]string) {
 	for i := range functions {
 		f := &functions[i]
 		if f.Eval != nil {
@@ -40,10 +48,10 @@ func register(functions []Function, aliases map[string]string) {
 		if f.named {
 			f.Eval = f.inNamedZones(f.Eval)
 		}
-		registry[f.Name] = f
+		all[f.Name] = f
 	}
 	for alias, name := range aliases {
-		registry[alias] = registry[name]
+		all[alias] = all[name]
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -200,7 +201,7 @@ func translatePattern(java string) (*pattern, error) {
 			out.WriteString(item)
 		case '*', '+', '?', '{':
 			if r == '{' {
-				if n = len(repetition.FindString(rest)); n == 0 {
+				if n = len(repetition().FindString(rest)); n == 0 {
 					return unsupported("a lone {")
 				}
 			}
@@ -231,7 +232,7 @@ func translatePattern(java string) (*pattern, error) {
 	return p, nil
 }
 
-var repetition = regexp.MustCompile(`^\{[0-9]+(,[0-9]*)?\}`)
+var repetition = lazy.Regexp(`^\{[0-9]+(,[0-9]*)?\}`)
 
 // translateEscape converts the escape sequence at the start of s, and returns its length in s.
 func translateEscape(s string) (out string, size int, ok bool) {

@@ -28,7 +28,7 @@ func TestLookup(t *testing.T) {
 		t.Error("found a function that there is not")
 	}
 	evaluated := 0
-	for name, f := range registry {
+	for name, f := range registry() {
 		if name != strings.ToLower(name) {
 			t.Errorf("%s cannot be found", name)
 		}
@@ -44,8 +44,8 @@ func TestLookup(t *testing.T) {
 			t.Errorf("%s is evaluated and is not", name)
 		}
 	}
-	if evaluated < 200 || len(registry) < 500 {
-		t.Errorf("%d functions of %d are evaluated", evaluated, len(registry))
+	if evaluated < 200 || len(registry()) < 500 {
+		t.Errorf("%d functions of %d are evaluated", evaluated, len(registry()))
 	}
 }
 
@@ -127,7 +127,7 @@ func TestFunctionsMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	unchecked := map[string]bool{}
-	for _, f := range registry {
+	for _, f := range registry() {
 		unchecked[f.Name] = f.Monotonic != nil
 	}
 	maps.DeleteFunc(unchecked, func(_ string, moves bool) bool { return !moves })
@@ -288,7 +288,7 @@ func TestTranslatePattern(t *testing.T) {
 
 // FuzzFunctions calls every function with unusual arguments. No call may panic or run away.
 func FuzzFunctions(f *testing.F) {
-	names := slices.Sorted(maps.Keys(registry))
+	names := slices.Sorted(maps.Keys(registry()))
 	f.Add(uint16(0), "a", "b", int64(1), 1.5)
 	f.Add(uint16(7), "yyyy-MM-dd HH:mm:ss.SSS", "2020-01-01 00:00:00.1", int64(-1), 0.0)
 	f.Add(uint16(99), "\xff\xe6", "(a|b)*?[^c-d]$", int64(-1<<63), 1e308)
@@ -368,7 +368,7 @@ func TestConvStopsAtControlCharacters(t *testing.T) {
 
 // Spark reads these Arabic digits as 18, which is valid. FALSE would skip a row that matches.
 func TestLuhnCheckDoubtsOtherDigits(t *testing.T) {
-	got, err := registry["luhn_check"].Eval(nil, []Value{StringOf("\u0661\u0668")}, booleanType)
+	got, err := registry()["luhn_check"].Eval(nil, []Value{StringOf("\u0661\u0668")}, booleanType)
 	if _, ok := err.(*UnsupportedError); !ok {
 		t.Errorf("got %v, %v, want an UnsupportedError", got, err)
 	}

@@ -52,7 +52,7 @@ func ends(t schema.Type) []Value {
 func TestMonotonicFunctions(t *testing.T) {
 	table := testTable(t)
 	checked := map[string]bool{}
-	for name := range registry {
+	for name := range registry() {
 		for _, column := range []string{"i", "l", "d", "dec", "dt", "ts", "ntz"} {
 			for _, call := range []string{"%s(%s)", "%s(%s, 1)", "%s(%s, -3)", "%s(1, %s)", "%s('MONTH', %s)",
 				"%s('HOUR', %s)", "%s(%s, 'YEAR')", "%s(%s, 'MO')", "%s(DAY, 1, %s)",

@@ -171,7 +171,7 @@ func (b *binder) withLoweredOperands(e *Like) Expr {
 }
 
 func boundCall(name string, x Expr, result schema.Type) Expr {
-	return &Call{Name: name, Args: []Expr{x}, Fn: registry[name], Typ: result}
+	return &Call{Name: name, Args: []Expr{x}, Fn: registry()[name], Typ: result}
 }
 
 // withoutRoundTrip drops a formatting and a parsing of a timestamp that follow a call with the same pattern

@@ -2,10 +2,10 @@ package predicate
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -126,11 +126,11 @@ func textAmong(t *schema.Table, operands ...Expr) *Literal {
 		return writtenText(subject)
 	}
 	// Dates and numbers are no names, as in to_date('2026-01-31') < DATE '2026-02-01'.
-	return findText(operands, func(l *Literal) bool { return !numberOrTime.MatchString(l.Value.S) })
+	return findText(operands, func(l *Literal) bool { return !numberOrTime().MatchString(l.Value.S) })
 }
 
 // numberOrTime matches texts that begin with a digit, unless letters make them a name such as 2024_total.
-var numberOrTime = regexp.MustCompile(`^\d[-+:.,/ \dTZ]*$`)
+var numberOrTime = lazy.Regexp(`^\d[-+:.,/ \dTZ]*$`)
 
 // readsRow reports whether a node may have another value in each row, whatever its children are.
 func readsRow(e Expr) bool {

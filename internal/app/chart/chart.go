@@ -122,9 +122,11 @@ func WriteTimeline(w io.Writer, t Timeline) error {
 	return write(w, t.Title, "timeline.js", t)
 }
 
-var page = template.Must(template.ParseFS(files, "page.html"))
-
 func write(w io.Writer, title, script string, data any) error {
+	page, err := template.ParseFS(files, "page.html")
+	if err != nil {
+		return err
+	}
 	library, err := files.ReadFile("echarts/echarts.min.js")
 	if err != nil {
 		return err

@@ -62,7 +62,7 @@ func TestAdviceForUnclearTypesWorks(t *testing.T) {
 	_, message, _ := atTerminal(t.Context(), nil, arguments("append t a.csv --create")...)
 	flags, types, _ := strings.Cut(strings.Replace(message, " or --date-order mdy", "", 1), "such as ")
 	line := "append t a.csv --create"
-	words := base.CodeWord.FindAllString(strings.ReplaceAll(flags, ";", ""), -1)
+	words := base.CodeWord().FindAllString(strings.ReplaceAll(flags, ";", ""), -1)
 	for i, word := range words {
 		if strings.HasPrefix(word, "--") {
 			line += " " + word + " " + words[i+1]

@@ -31,7 +31,7 @@ func newSandbox(t *testing.T, files map[string]string) sandbox {
 
 // arguments splits a command line as a shell does.
 func arguments(line string) (args []string) {
-	for _, word := range base.CodeWord.FindAllString(line, -1) {
+	for _, word := range base.CodeWord().FindAllString(line, -1) {
 		if word[0] == '\'' || word[0] == '"' {
 			word = word[1 : len(word)-1]
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/delta/logpath"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // ExamineLog yields what is wrong with the log of a table. It yields nothing for a healthy table, or if there is none.
@@ -64,7 +64,7 @@ func convertedFiles(ctx context.Context, log *deltalog.Log) map[string]bool {
 	}
 	paths := map[string]bool{}
 	for a, err := range c.Adds() {
-		if err == nil && strings.Contains(a.Stats, `"minValues"`) && !writtenWithPyArrow.MatchString(a.Path) {
+		if err == nil && strings.Contains(a.Stats, `"minValues"`) && !writtenWithPyArrow().MatchString(a.Path) {
 			paths[logpath.Canonical(a.Path)] = true
 		}
 	}
@@ -82,7 +82,7 @@ func mayBeConversion(info *action.CommitInfo) bool {
 }
 
 // writtenWithPyArrow matches the files of write_deltalake before release 1.0, which it also logs as a new table.
-var writtenWithPyArrow = regexp.MustCompile(`(^|/)0-[0-9a-f-]{36}-\d+\.parquet$`)
+var writtenWithPyArrow = lazy.Regexp(`(^|/)0-[0-9a-f-]{36}-\d+\.parquet$`)
 
 // countLive returns how many of some files a snapshot may still have.
 func countLive(ctx context.Context, s *deltalog.Snapshot, paths map[string]bool) (n int) {

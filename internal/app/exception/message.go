@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // A Message is what the error of an aborted job says about the conflict. All but the kind and the engine may be
@@ -142,7 +142,7 @@ func (t *text) appendMessages(list []*Message, within string, phrases []phrase, 
 }
 
 // cutOffUUID matches the start of a transaction id, with which a logger has ended a message that was too long.
-var cutOffUUID = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f-]{0,26}(?:\.\.\.|…|$)`)
+var cutOffUUID = lazy.Regexp(`^[0-9a-f]{8}-[0-9a-f-]{0,26}(?:\.\.\.|…|$)`)
 
 // read reads the message around a mention. rest reaches up to the next mention. It returns where the message ends.
 func (at mention) read(before, rest span) (m *Message, end int) {
@@ -162,7 +162,7 @@ func (at mention) read(before, rest span) (m *Message, end int) {
 	if info := sentence.after("Conflicting commit:"); strings.HasPrefix(info.folded(), "{") {
 		winner, end = m.readCommitInfo(span{info.text, info.from, min(len(info.lower), info.from+overlapBytes)})
 		rest.from, rest.to = end, max(rest.to, end)
-		if cutOffUUID.MatchString(m.TxnID) {
+		if cutOffUUID().MatchString(m.TxnID) {
 			m.TxnID = ""
 		}
 	}

@@ -1,10 +1,11 @@
 package exception
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // A text is a pasted text, prepared for finding phrases in it. Terminals, mail programs and tickets break lines
@@ -56,7 +57,7 @@ var (
 		"#011", " ",
 		"\r\n", "\n",
 	)
-	colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
+	colour = lazy.Regexp("\x1b\\[[0-9;]*m")
 )
 
 // unescape undoes the escapes of JSON and Python strings, however often they were applied, and removes colours.
@@ -67,7 +68,7 @@ func unescape(raw string) string {
 		before, after, found := strings.Cut(raw, `\`)
 		b.WriteString(before)
 		if raw = strings.TrimLeft(after, `\`); !found || raw == "" {
-			return colour.ReplaceAllString(otherEscapes.Replace(b.String()), "")
+			return colour().ReplaceAllString(otherEscapes.Replace(b.String()), "")
 		}
 		if i := strings.IndexByte("nrt", raw[0]); i >= 0 {
 			b.WriteByte("\n\r\t"[i])

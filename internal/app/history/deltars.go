@@ -2,10 +2,10 @@ package history
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -22,7 +22,7 @@ import (
 
 // parseDeltaRS is [parseConjunct] for a predicate of delta-rs.
 func parseDeltaRS(text string, table *schema.Table, env predicate.Env) (usable []predicate.Expr, dropped []string) {
-	e, err := predicate.Parse(standardQuotes.ReplaceAllStringFunc(text, quotedForSpark), predicate.ParseOptions{})
+	e, err := predicate.Parse(standardQuotes().ReplaceAllStringFunc(text, quotedForSpark), predicate.ParseOptions{})
 	if err != nil {
 		return nil, []string{text}
 	}
@@ -94,7 +94,7 @@ func mayBeCondition(e predicate.Expr, table *schema.Table) bool {
 }
 
 // standardQuotes matches a text or a quoted name of standard SQL.
-var standardQuotes = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`")
+var standardQuotes = lazy.Regexp(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`")
 
 // quotedForSpark respells a match of standardQuotes.
 func quotedForSpark(quoted string) string {
@@ -163,14 +163,14 @@ func textOf(e predicate.Expr) string {
 
 // These match Arrow's names for timestamps that lose no microsecond, in the older and the newer spelling.
 var (
-	utcTimestamp   = regexp.MustCompile(fineTimestamp + `, (Some\()?"(UTC|\+00:00)"\)?\)$`)
-	localTimestamp = regexp.MustCompile(fineTimestamp + `(, None)?\)$`)
+	utcTimestamp   = lazy.Regexp(fineTimestamp + `, (Some\()?"(UTC|\+00:00)"\)?\)$`)
+	localTimestamp = lazy.Regexp(fineTimestamp + `(, None)?\)$`)
 )
 
 const fineTimestamp = `^Timestamp\((Microsecond|Nanosecond|µs|ns)`
 
 // nanoseconds matches a time with digits that Spark would cut off.
-var nanoseconds = regexp.MustCompile(`\.\d{6}0*[1-9]`)
+var nanoseconds = lazy.Regexp(`\.\d{6}0*[1-9]`)
 
 var arrowNumbers = map[string]schema.Kind{
 	"Int8": schema.Byte, "Int16": schema.Short, "Int32": schema.Integer, "Int64": schema.Long,
@@ -180,13 +180,13 @@ var arrowNumbers = map[string]schema.Kind{
 // arrowCast is fromDeltaRS for a cast to a type of Arrow.
 func arrowCast(x predicate.Expr, to string, table *schema.Table) (_ predicate.Expr, ok bool) {
 	from := kindOf(x, table)
-	isTime := isTextual(from) && !nanoseconds.MatchString(textOf(x))
+	isTime := isTextual(from) && !nanoseconds().MatchString(textOf(x))
 	switch {
 	case to == "Date32":
 		return castTo(schema.Date, x), isTime
-	case localTimestamp.MatchString(to):
+	case localTimestamp().MatchString(to):
 		return castTo(schema.TimestampNTZ, x), isTime
-	case utcTimestamp.MatchString(to):
+	case utcTimestamp().MatchString(to):
 		if quoted(x) {
 			x = predicate.Lit(strings.TrimSuffix(textOf(x), "Z") + "Z")
 		}

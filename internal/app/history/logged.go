@@ -1,11 +1,11 @@
 package history
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -20,10 +20,10 @@ type Logged struct {
 }
 
 // deltaRSCall matches a call that only delta-rs logs.
-var deltaRSCall = regexp.MustCompile(`\b(arrow_cast|get_field)\(`)
+var deltaRSCall = lazy.Regexp(`\b(arrow_cast|get_field)\(`)
 
 // deltaRSDecimal matches a decimal as delta-rs logs it. In Spark SQL, the same text is another number.
-var deltaRSDecimal = regexp.MustCompile(`'-?\d+'::decimal\(\d+, [1-9]`)
+var deltaRSDecimal = lazy.Regexp(`'-?\d+'::decimal\(\d+, [1-9]`)
 
 // ParseLogged reads the parameter predicate of a commit by any writer. It returns nil for plain SQL, for what package
 // catalyst reads, and for a text that has no form of a log.
@@ -53,7 +53,7 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 	}
 	e := predicate.AllOf(conjuncts...)
 	certain := slices.ContainsFunc(parts, isOfDeltaRS)
-	if certain || deltaRSDecimal.MatchString(text) {
+	if certain || deltaRSDecimal().MatchString(text) {
 		usable, _ := deltaRSDialect.parse(parts, table, env)
 		if certain && len(usable) > 0 {
 			return &Logged{Expr: predicate.AllOf(usable...)}, nil
@@ -71,8 +71,8 @@ func ParseLogged(text string, table *schema.Table, env predicate.Env) (*Logged, 
 func isCut(conjuncts []string) bool { return slices.ContainsFunc(conjuncts, operation.IsCut) }
 
 // quotedText matches a string, or a name in double quotes.
-var quotedText = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`)
+var quotedText = lazy.Regexp(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`)
 
 func isOfDeltaRS(sql string) bool {
-	return deltaRSCall.MatchString(quotedText.ReplaceAllString(sql, ""))
+	return deltaRSCall().MatchString(quotedText().ReplaceAllString(sql, ""))
 }

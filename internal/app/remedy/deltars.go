@@ -3,22 +3,22 @@ package remedy
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // readsByKeys matches the releases of Python's deltalake from 1.7 on. Their merges read only by the source's keys.
-var readsByKeys = regexp.MustCompile(`^delta-rs:py-(?:1\.(?:[7-9]|\d\d)|[2-9])\.`)
+var readsByKeys = lazy.Regexp(`^delta-rs:py-(?:1\.(?:[7-9]|\d\d)|[2-9])\.`)
 
 // unstreamed returns the remedy for a merge that reads more than its keys need. It returns none if the winner shows
 // that the table's jobs run on a release that doesn't need it.
 func (s *situation) unstreamed() []Remedy {
-	if readsByKeys.MatchString(s.Conflict.Winner.Engine) {
+	if readsByKeys().MatchString(s.Conflict.Winner.Engine) {
 		return nil
 	}
 	return []Remedy{{

@@ -3,12 +3,13 @@ package rowfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // The values of CSVOptions.DateOrder.
@@ -18,7 +19,7 @@ const (
 )
 
 // typedTime matches a date in digits, and perhaps a time, in the forms that spreadsheets save.
-var typedTime = regexp.MustCompile(
+var typedTime = lazy.Regexp(
 	`^(\d{4}|\d\d?)[-/.](\d\d?)[-/.](\d{4}|\d\d?)(?:,?[ T](\d\d?)(:[\d:.]+)(?:\pZ?((?i)[ap]m))?(.*))?$`)
 
 const dateSeparators = "-/."
@@ -34,10 +35,10 @@ func (d *dialect) time(text string) (string, error) {
 		return text, nil
 	}
 	text = d.withCentury(text)
-	m := typedTime.FindStringSubmatch(text)
+	m := typedTime().FindStringSubmatch(text)
 	if m == nil && d.columnOrder != nil {
 		text = withoutMonthName(text)
-		m = typedTime.FindStringSubmatch(text)
+		m = typedTime().FindStringSubmatch(text)
 	}
 	if m == nil || (len(m[1]) == 4) == (len(m[3]) == 4) {
 		return text, nil
@@ -73,12 +74,12 @@ func (d *dialect) time(text string) (string, error) {
 }
 
 // namedDate matches a date with the name of its month, at the start of a text.
-var namedDate = regexp.MustCompile(`^(?i:\d\d?[- ]` + monthName + `[- ]|` + monthName + ` \d\d?,? )\d{4}`)
+var namedDate = lazy.Regexp(`^(?i:\d\d?[- ]` + monthName + `[- ]|` + monthName + ` \d\d?,? )\d{4}`)
 
 // withoutMonthName rewrites a date such as Jan 31, 2026, and keeps the time after it. It returns other text as it is.
 func withoutMonthName(text string) string {
-	named := namedDate.FindString(text)
-	if named == "" || !dateLike.MatchString(text) {
+	named := namedDate().FindString(text)
+	if named == "" || !dateLike().MatchString(text) {
 		return text
 	}
 	words := strings.FieldsFunc(strings.ToLower(named), func(r rune) bool { return strings.ContainsRune(" ,.-", r) })
@@ -160,7 +161,7 @@ func (d *csvDecoder) findDateOrders() map[spelling]*dateEvidence {
 			if found[s] != nil || !strings.ContainsAny(rest[1:], dateSeparators) {
 				continue
 			}
-			m := typedTime.FindStringSubmatch(d.values.withCentury(text))
+			m := typedTime().FindStringSubmatch(d.values.withCentury(text))
 			if m == nil || len(m[3]) != 4 {
 				continue
 			}

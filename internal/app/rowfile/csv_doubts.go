@@ -3,10 +3,10 @@ package rowfile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -24,14 +24,14 @@ var (
 	// placeholderDates stand for "always" and "never" in many databases.
 	placeholderDates = []string{"0001-01-01", "9999-01-01", "9999-12-31"}
 	// placeholderLike matches other dates that people and programs choose for these.
-	placeholderLike = regexp.MustCompile(`-12-31$|^\d999-|^(?:\d000|1601)-01-01$`)
+	placeholderLike = lazy.Regexp(`-12-31$|^\d999-|^(?:\d000|1601)-01-01$`)
 	// slotLike matches 10:00-11:00, whose end looks like the offset of a time zone. Its groups are the start, AM or
 	// PM, and the end.
-	slotLike = regexp.MustCompile(`[ T](\d\d?:\d\d)(\pZ?(?i:[ap]m))?-(\d\d?(?::\d\d)?)$`)
+	slotLike = lazy.Regexp(`[ T](\d\d?:\d\d)(\pZ?(?i:[ap]m))?-(\d\d?(?::\d\d)?)$`)
 	// westernOffset matches the offsets that time zones west of Greenwich have, without their sign.
-	westernOffset = regexp.MustCompile(`^(?:(?:0\d|1[0-2])(?::00)?|0[2349]:30)$`)
+	westernOffset = lazy.Regexp(`^(?:(?:0\d|1[0-2])(?::00)?|0[2349]:30)$`)
 	// versionLike matches 1.2.10 and 10.2.10, but not 01.02.10.
-	versionLike = regexp.MustCompile(`^(?:\d[-.]\d\d?|\d\d[-.]\d)[-.]\d\d$`)
+	versionLike = lazy.Regexp(`^(?:\d[-.]\d\d?|\d\d[-.]\d)[-.]\d\d$`)
 )
 
 // doubtDate returns the kind of a text that has the form of a date. k is its kind if there is no doubt.
@@ -39,10 +39,10 @@ func (d *dialect) doubtDate(text string, k kind) kind {
 	if _, isISO := cutForm(text, "0000-00-00"); isISO {
 		return k
 	}
-	if versionLike.MatchString(text) {
+	if versionLike().MatchString(text) {
 		return unusualDate
 	}
-	m := typedTime.FindStringSubmatch(d.withCentury(text))
+	m := typedTime().FindStringSubmatch(d.withCentury(text))
 	if m == nil || m[4] != "" || max(len(m[1]), len(m[3])) < 4 { // it has the name of a month, a time, or no century
 		return k
 	}
@@ -53,7 +53,7 @@ func (d *dialect) doubtDate(text string, k kind) kind {
 		return k
 	case k == localDate, k == reversedDate:
 		return dateOrCode
-	case placeholderLike.MatchString(iso), lastLikelyYear < year && year <= lastLeaseYear:
+	case placeholderLike().MatchString(iso), lastLikelyYear < year && year <= lastLeaseYear:
 		return unusualDate
 	case strings.Contains(text, "/"): // few codes have slashes
 		return unusualDate
@@ -64,14 +64,14 @@ func (d *dialect) doubtDate(text string, k kind) kind {
 // classifyOffset returns the kind of a text that can be read as an instant. Programs write 2026-01-31 10:00-05:00 for
 // an instant, and people write a time slot in the same form.
 func classifyOffset(text string) kind {
-	m := slotLike.FindStringSubmatch(text)
+	m := slotLike().FindStringSubmatch(text)
 	if m == nil {
 		return instant
 	}
 	start := fmt.Sprintf("%05s", m[1])
 	end := m[3]
 	switch {
-	case !westernOffset.MatchString(end):
+	case !westernOffset().MatchString(end):
 		return dateOrCode
 	case !mayBeSlot(text):
 		return instant
@@ -85,11 +85,11 @@ func classifyOffset(text string) kind {
 // other value of the column can tell the offset of 22:00-06:00 from the end of a night shift.
 func mayBeSlot(text string) bool {
 	_, hasSeconds := cutForm(text[strings.IndexByte(text, ':')+1:], "00:00")
-	if hasSeconds || !slotLike.MatchString(text) { // the first spares most instants the slow pattern
+	if hasSeconds || !slotLike().MatchString(text) { // the first spares most instants the slow pattern
 		return false
 	}
 	_, spaced := cutForm(text, "0000-00-00 00:00-00:00")
-	return spaced || !isoTime.MatchString(text)
+	return spaced || !isoTime().MatchString(text)
 }
 
 // sample keeps the part of a value that settleDoubts or a message needs.
@@ -160,7 +160,7 @@ func offsetAdvice(name string) string {
 func (g *guess) doubtNote(name string) string {
 	e := g.examples[dateOrCode]
 	other, typeName := "a code", "date"
-	if slotLike.MatchString(e.text) {
+	if slotLike().MatchString(e.text) {
 		other, typeName = "a time slot", "timestamp"
 	}
 	return fmt.Sprintf("Column %s is a string, because %s, which may be %s. If it is a %s, use %s.",

@@ -303,7 +303,7 @@ func (d *csvDecoder) firstValues(column int) iter.Seq[string] {
 				continue
 			}
 			text, null := d.value(fields[column])
-			if !null && !missingValue.MatchString(text) && !yield(text) {
+			if !null && !missingValue().MatchString(text) && !yield(text) {
 				return
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // A kind is what a text in CSV looks like.
@@ -44,18 +44,18 @@ const (
 )
 
 var (
-	missingValue = regexp.MustCompile(`^(?i:null|none|nil|n/?a|\\N|-+|#[A-Z/0]+[!?]?)$`)
+	missingValue = lazy.Regexp(`^(?i:null|none|nil|n/?a|\\N|-+|#[A-Z/0]+[!?]?)$`)
 	// numberLike matches numbers with groups, decimal commas, currencies, percent signs, and the signs of accountants.
-	numberLike = regexp.MustCompile(`^[-+−(]?\p{Sc}? ?(?:\p{Nd}{1,3}(?:[.,'’\pZ]\p{Nd}{3})+|\p{Nd}+)(?:[.,]\p{Nd}+)?` +
+	numberLike = lazy.Regexp(`^[-+−(]?\p{Sc}? ?(?:\p{Nd}{1,3}(?:[.,'’\pZ]\p{Nd}{3})+|\p{Nd}+)(?:[.,]\p{Nd}+)?` +
 		`\pZ?[\p{Sc}%]?[-)]?$`)
-	dateLike = regexp.MustCompile(`^(?:\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}/\d{1,2}/\d\d|\d{4}-\d\d-\d\d|` +
+	dateLike = lazy.Regexp(`^(?:\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}/\d{1,2}/\d\d|\d{4}-\d\d-\d\d|` +
 		`(?i:\d{1,2}[- ]` + monthName + `[- ]\d{2,4}|` + monthName + ` \d{1,2},? \d{4}))(?:,?[ T]\d{1,2}:\d.*)?$`)
 )
 
 const monthName = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\.?`
 
 // isoTime matches a timestamp of ISO 8601.
-var isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
+var isoTime = lazy.Regexp(`^\d{4}-\d\d-\d\d[ Tt]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)? ?([Zz]|UTC|[-+][\d:]{2,5})?$`)
 
 // The kinds of numbers and of dates, in any spelling.
 var (
@@ -146,11 +146,11 @@ func (d *dialect) classifyAny(text string) kind {
 		return boolean
 	case slices.Contains([]string{"nan", "inf", "-inf", "infinity", "-infinity"}, word):
 		return fraction
-	case missingValue.MatchString(text):
+	case missingValue().MatchString(text):
 		return missing
-	case numberLike.MatchString(text):
+	case numberLike().MatchString(text):
 		return localNumber
-	case dateLike.MatchString(text):
+	case dateLike().MatchString(text):
 		return d.doubtDate(text, localDate)
 	}
 	return freeText
@@ -168,7 +168,7 @@ func (d *dialect) classifyTime(text string) (kind, bool) {
 	if _, err := time.Parse(time.DateOnly, iso); err == nil {
 		return date, true
 	}
-	m := isoTime.FindStringSubmatch(iso)
+	m := isoTime().FindStringSubmatch(iso)
 	if m != nil && m[1] != "" {
 		return instant, true
 	}

@@ -3,7 +3,6 @@ package rowfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/app/shellword"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // A dialect rewrites values as people write them into the forms that package records reads. It returns other text as it
@@ -96,8 +96,8 @@ func (n number) mayBeGrouped() bool {
 
 var (
 	// grouped matches digits in groups of three, if the decimal mark is a point.
-	grouped    = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}(?:[,'’\pZ]\d{3})+(?:\.\d*)?$`)
-	groupMarks = regexp.MustCompile(`[,'’\pZ]`)
+	grouped    = lazy.Regexp(`^[-+]?[1-9]\d{0,2}(?:[,'’\pZ]\d{3})+(?:\.\d*)?$`)
+	groupMarks = lazy.Regexp(`[,'’\pZ]`)
 	swapMarks  = strings.NewReplacer(",", ".", ".", ",")
 	errGrouped = errors.New("may have a fraction or a separator of thousands: add --decimal-mark . or --decimal-mark ,")
 )
@@ -119,9 +119,9 @@ func (d *dialect) number(text string) (string, error) {
 	switch _, ok := splitNumber(plain); {
 	case ok:
 		return plain, nil
-	case grouped.MatchString(plain):
-		return groupMarks.ReplaceAllString(plain, ""), nil
-	case numberLike.MatchString(text):
+	case grouped().MatchString(plain):
+		return groupMarks().ReplaceAllString(plain, ""), nil
+	case numberLike().MatchString(text):
 		return "", fmt.Errorf("is not a number with the decimal mark %q", d.decimalMark)
 	}
 	return text, nil
@@ -154,9 +154,9 @@ func (o *Options) advice(text string, t arrow.DataType) string {
 	case !utf8.ValidString(text):
 		return encodingAdvice
 	case isText(t):
-	case missingValue.MatchString(text):
+	case missingValue().MatchString(text):
 		return nullAdvice(text)
-	case isNumber(t) && groupMarks.MatchString(text):
+	case isNumber(t) && groupMarks().MatchString(text):
 		return o.decimalMarkAdvice(text)
 	case t.ID() == arrow.DATE32, t.ID() == arrow.TIMESTAMP:
 		return o.centuryAdvice(text)

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // The first bytes of files.
@@ -26,11 +27,11 @@ func namedJSON(name string) bool {
 }
 
 var (
-	arrayOfObjects = regexp.MustCompile(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
-	laterObject    = regexp.MustCompile(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
-	namesInAngles  = regexp.MustCompile(`^<[^<>]+> *[,;|\t]`) // a header such as <title>,<year>
+	arrayOfObjects = lazy.Regexp(`^\[\s*(?:\{|\]\s*$)`) // unlike a header such as [id],[name]
+	laterObject    = lazy.Regexp(`\n[\s\[]*\{\s*"[^"\n]+"\s*:`)
+	namesInAngles  = lazy.Regexp(`^<[^<>]+> *[,;|\t]`) // a header such as <title>,<year>
 	// tableRule matches the line below the header of the format [Table].
-	tableRule = regexp.MustCompile(`^[^\n]*\n─[─ ]*\r?(?:\n|.?.?$)`)
+	tableRule = lazy.Regexp(`^[^\n]*\n─[─ ]*\r?(?:\n|.?.?$)`)
 )
 
 const csvAdvice = ", or add --format csv if it is CSV"
@@ -48,11 +49,11 @@ func detect(head, text []byte, name string) (Format, error) {
 		return Parquet, nil
 	case begins(head, arrowFileMagic), begins(head, arrowStreamMagic):
 		return Arrow, nil
-	case begins(text, "{"), arrayOfObjects.Match(text):
+	case begins(text, "{"), arrayOfObjects().Match(text):
 		return JSONL, nil
 	case mediaType == "application/zip":
 		return "", errors.New("it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive")
-	case isMarkup && !namesInAngles.Match(text):
+	case isMarkup && !namesInAngles().Match(text):
 		return "", errors.New("it is HTML or XML, perhaps the error page of a download: get the file again" + csvAdvice)
 	case begins(text, lfsPointerMagic):
 		return "", errors.New("it is only a pointer of Git LFS: get the file with git lfs pull")
@@ -61,11 +62,11 @@ func detect(head, text []byte, name string) (Format, error) {
 	case ByExtension(name).Binary() && !bytes.ContainsAny(text, delimiters):
 		return "", fmt.Errorf("it begins with %.40q, and not like the format %s: get the file again"+csvAdvice,
 			text, ByExtension(name))
-	case namedJSON(name) && begins(text, "[") && !laterObject.Match(text):
+	case namedJSON(name) && begins(text, "[") && !laterObject().Match(text):
 		return JSONL, nil
-	case namedJSON(name), laterObject.Match(text):
+	case namedJSON(name), laterObject().Match(text):
 		return "", errors.New("line 1 is not JSON: remove the text before the first object" + csvAdvice)
-	case tableRule.Match(text):
+	case tableRule().Match(text):
 		return "", errors.New("it is a table for people: add --format arrow to the deltaskip read that wrote it, " +
 			"or --format csv here if it is CSV")
 	}

@@ -3,17 +3,18 @@
 package shellword
 
 import (
-	"regexp"
 	"runtime"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 var (
-	plainForPOSIX   = regexp.MustCompile(`^[\w./:@%+,=-]+$`)
-	plainForWindows = regexp.MustCompile(`^[\w./:+=\\-]+$`)
+	plainForPOSIX   = lazy.Regexp(`^[\w./:@%+,=-]+$`)
+	plainForWindows = lazy.Regexp(`^[\w./:+=\\-]+$`)
 
 	// windowsParts splits a text at the two characters that cmd.exe also interprets between quotes.
-	windowsParts = regexp.MustCompile(`["%]|[^"%]+`)
+	windowsParts = lazy.Regexp(`["%]|[^"%]+`)
 )
 
 // Of returns a text as one word, in quotes if it needs them.
@@ -22,7 +23,7 @@ func Of(text string) string {
 	if runtime.GOOS == "windows" {
 		plain = plainForWindows
 	}
-	if plain.MatchString(text) {
+	if plain().MatchString(text) {
 		return text
 	}
 	return Quote(text)
@@ -42,7 +43,7 @@ func quoteForWindows(text string) string {
 	if text == "" {
 		return `""`
 	}
-	return windowsParts.ReplaceAllStringFunc(text, func(part string) string {
+	return windowsParts().ReplaceAllStringFunc(text, func(part string) string {
 		switch part {
 		case `"`:
 			return `\^"`

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -261,11 +261,11 @@ func (l *Line) note(entries []logstore.Entry, listed bool, took time.Duration) (
 	return expired
 }
 
-var timeInName = regexp.MustCompile(`\d{20}`)
+var timeInName = lazy.Regexp(`\d{20}`)
 
 // timeOf returns when a claim was made, by the clock of its writer.
 func timeOf(name string) time.Time {
-	micros, _ := strconv.ParseInt(timeInName.FindString(name), 10, 64) // 0 is old
+	micros, _ := strconv.ParseInt(timeInName().FindString(name), 10, 64) // 0 is old
 	return time.UnixMicro(micros)
 }
 

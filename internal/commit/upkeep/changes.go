@@ -2,7 +2,6 @@ package upkeep
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // Changes sums up what commits that change rows report in their metrics. The zero value has none.
@@ -60,11 +60,11 @@ func (c *Changes) sumOf(metric string) *float64 {
 }
 
 // joined matches a column in the predicate that this library logs for an upsert.
-var joined = regexp.MustCompile("\\(t\\.(\\w+|`[^`]+`) = s\\.")
+var joined = lazy.Regexp("\\(t\\.(\\w+|`[^`]+`) = s\\.")
 
 func keyOf(predicate string) string {
 	var columns []string
-	for _, match := range joined.FindAllStringSubmatch(predicate, -1) {
+	for _, match := range joined().FindAllStringSubmatch(predicate, -1) {
 		columns = append(columns, match[1])
 	}
 	return strings.Join(columns, ",")

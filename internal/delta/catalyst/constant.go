@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -25,11 +26,11 @@ const (
 	moment      = day + ` \d\d:\d\d:\d\d(\.\d{1,6})?`
 )
 
-func whole(pattern string) *regexp.Regexp { return regexp.MustCompile(`^(?s:` + pattern + `)$`) }
+func whole(pattern string) func() *regexp.Regexp { return lazy.Regexp(`^(?s:` + pattern + `)$`) }
 
 // spellings match what Spark prints for a type. A cast accepts more, such as the year 19723, by which Spark 3.1 meant
 // the days since 1970.
-var spellings = map[schema.Kind]*regexp.Regexp{
+var spellings = map[schema.Kind]func() *regexp.Regexp{
 	schema.Boolean:      whole(`true|false`),
 	schema.Byte:         whole(wholeNumber),
 	schema.Short:        whole(wholeNumber),
@@ -46,7 +47,7 @@ var spellings = map[schema.Kind]*regexp.Regexp{
 
 var (
 	// cut matches what Spark prints in place of the end of a long list.
-	cut = regexp.MustCompile(`\.\.\. \d+ more fields$`)
+	cut = lazy.Regexp(`\.\.\. \d+ more fields$`)
 	// computed matches a text that may be an expression on constants. Spark doesn't always fold these before it prints.
 	computed = whole(`[\w.]+\(.*\)|CASE WHEN .* END|if \(.*\) .* else .*|.*[)\]]\[.*\]`)
 	// quoted matches a string to which a person may have added the quotes.
@@ -63,7 +64,7 @@ func (r *reader) constant(text string, t schema.Type) constant {
 		return oneOf(predicate.Lit(nil))
 	case strings.HasPrefix(text, "cast("):
 		return r.castConstant(text)
-	case spellings[t.Kind] == nil || !spellings[t.Kind].MatchString(text):
+	case spellings[t.Kind] == nil || !spellings[t.Kind]().MatchString(text):
 		return constant{}
 	case t.Kind == schema.Timestamp:
 		return r.instants(text)
@@ -95,9 +96,9 @@ func stringConstant(text string) constant {
 	switch {
 	case text == "null":
 		return oneOf(asIs, predicate.Lit(nil))
-	case quoted.MatchString(text):
+	case quoted().MatchString(text):
 		return oneOf(asIs, predicate.Lit(strings.Trim(text, "'")))
-	case strings.HasPrefix(text, "'"), computed.MatchString(text):
+	case strings.HasPrefix(text, "'"), computed().MatchString(text):
 		return constant{}
 	}
 	return oneOf(asIs)
@@ -108,7 +109,7 @@ const maxCastBytes = 256
 
 // castConstant reads "cast(2 as bigint)". The type of the operand isn't printed.
 func (r *reader) castConstant(text string) (c constant) {
-	m := castConstant.FindStringSubmatch(text)
+	m := castConstant().FindStringSubmatch(text)
 	if m == nil || len(text) > maxCastBytes {
 		return constant{}
 	}
@@ -117,7 +118,7 @@ func (r *reader) castConstant(text string) (c constant) {
 	if err != nil || to.Kind == schema.String || to.Kind == schema.Binary { // 0x61 may be a string of four bytes
 		return constant{}
 	}
-	if to.Kind == schema.Timestamp && spellings[schema.Date].MatchString(operand) {
+	if to.Kind == schema.Timestamp && spellings[schema.Date]().MatchString(operand) {
 		operand += " 00:00:00"
 	}
 	sources := r.constant(operand, to)
@@ -127,7 +128,7 @@ func (r *reader) castConstant(text string) (c constant) {
 		}
 		return sources
 	}
-	if strings.Contains(operand, ".") && spellings[schema.Float].MatchString(operand) && len(sources.values) > 0 {
+	if strings.Contains(operand, ".") && spellings[schema.Float]().MatchString(operand) && len(sources.values) > 0 {
 		// The float 0.1 is another number than the decimal 0.1.
 		sources.values = append(sources.values, r.constant(operand, schema.Type{Kind: schema.Float}).values...)
 	}

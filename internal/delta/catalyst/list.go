@@ -1,9 +1,9 @@
 package catalyst
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -23,7 +23,7 @@ func (r *reader) list(n *node, separator string) cover {
 	for _, text := range split(members.text, separator) {
 		c := r.constant(text, x.typ)
 		switch {
-		case cut.MatchString(text):
+		case cut().MatchString(text):
 			isCut = true
 		case len(c.values) == 0:
 			return anything
@@ -65,13 +65,13 @@ func split(list, separator string) (members []string) {
 }
 
 // doubtfulMember matches a list in which a member may be an expression on constants, or may have got quotes by hand.
-var doubtfulMember = regexp.MustCompile(`(^|,)('|[\w.]+\(|CASE WHEN |if \()`)
+var doubtfulMember = lazy.Regexp(`(^|,)('|[\w.]+\(|CASE WHEN |if \()`)
 
 // stringList covers a list of strings. Each separator may be a part of a member, so each run of pieces may be one.
 func stringList(x value, list, separator string) cover {
 	pieces := strings.Split(list, separator)
 	switch {
-	case cut.MatchString(list), doubtfulMember.MatchString(list):
+	case cut().MatchString(list), doubtfulMember().MatchString(list):
 		return anything
 	case list == "": // it has the empty string, or no member
 		return cover{wide: predicate.OneOf(x.Expr, predicate.Lit("")), narrow: never}

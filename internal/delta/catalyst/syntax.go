@@ -1,25 +1,25 @@
 package catalyst
 
 import (
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // expressionID follows the name of each column.
-var expressionID = regexp.MustCompile(`#\d+L?`)
+var expressionID = lazy.Regexp(`#\d+L?`)
 
 // sqlString matches a string of SQL. An apostrophe in a word begins none.
-var sqlString = regexp.MustCompile(`(?s)\B'(?:[^'\\]|\\.)*'`)
+var sqlString = lazy.Regexp(`(?s)\B'(?:[^'\\]|\\.)*'`)
 
 // Printed reports whether a text has the id that Spark prints behind a column, as in site#438. An id in quotes, as in
 // note = 'bug #12', doesn't count.
 func Printed(text string) bool {
-	return strings.Contains(text, "#") && expressionID.MatchString(sqlString.ReplaceAllString(text, "''"))
+	return strings.Contains(text, "#") && expressionID().MatchString(sqlString().ReplaceAllString(text, "''"))
 }
 
 type form uint8
@@ -71,11 +71,11 @@ var (
 	// operators stand between two operands, inside parentheses.
 	operators = []string{"AND", "OR", "=", "<=>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "div", "&", "|", "^"}
 	// follower matches the beginning of whatever can follow an operand.
-	follower = regexp.MustCompile(`^([)\]]|, | (AND|OR|WHEN|THEN|ELSE|END|IN|else|as|div|[-+*/%&|^<=>]))`)
+	follower = lazy.Regexp(`^([)\]]|, | (AND|OR|WHEN|THEN|ELSE|END|IN|else|as|div|[-+*/%&|^<=>]))`)
 
-	foreignName  = regexp.MustCompile(`^[-\pL\pN_ ]*$`)
-	functionName = regexp.MustCompile(`^\w+\(`)
-	targetType   = regexp.MustCompile(`^ as (\w+(?:\(\d+,\d+\))?)\)`)
+	foreignName  = lazy.Regexp(`^[-\pL\pN_ ]*$`)
+	functionName = lazy.Regexp(`^\w+\(`)
+	targetType   = lazy.Regexp(`^ as (\w+(?:\(\d+,\d+\))?)\)`)
 )
 
 const (
@@ -104,9 +104,9 @@ func parse(text string, table *schema.Table) *node {
 		return &node{text: text}
 	}
 	p := &parser{text: text, table: table, steps: baseSteps + stepsPerByte*len(text)}
-	p.ids = expressionID.FindAllStringIndex(text, -1)
+	p.ids = expressionID().FindAllStringIndex(text, -1)
 	for i := range len(text) {
-		if strings.IndexByte(" ,)]", text[i]) >= 0 && follower.MatchString(p.ahead(i)) {
+		if strings.IndexByte(" ,)]", text[i]) >= 0 && follower().MatchString(p.ahead(i)) {
 			p.stops = append(p.stops, i)
 		}
 	}
@@ -204,7 +204,7 @@ func packed(list []*node) []*node {
 // primary parses an operand without NOT and without a suffix.
 func (p *parser) primary(at int) []*node {
 	list := p.reference(at)
-	function := functionName.FindString(p.ahead(at))
+	function := functionName().FindString(p.ahead(at))
 	switch {
 	case p.has(at, "("):
 		return append(list, p.infix(at)...)
@@ -237,22 +237,22 @@ func (p *parser) reference(at int) []*node {
 	switch {
 	case slices.ContainsFunc(p.table.Fields, func(f *schema.Field) bool { return strings.EqualFold(f.Name, name) }):
 		n.column, _ = p.table.Lookup(name) // if two columns have the name, it counts as foreign
-	case !foreignName.MatchString(name), operatorInName.MatchString(name):
+	case !foreignName().MatchString(name), operatorInName().MatchString(name):
 		return nil
 	}
 	return p.withFields(nil, at, n)
 }
 
 // operatorInName matches what is far more likely an operator than a part of a name that the table lacks.
-var operatorInName = regexp.MustCompile(`^(NOT |CASE WHEN |-)| (AND|OR) `)
+var operatorInName = lazy.Regexp(`^(NOT |CASE WHEN |-)| (AND|OR) `)
 
 // foreignFields matches the fields behind a struct of another table.
-var foreignFields = regexp.MustCompile(`^(\.\w+)*`)
+var foreignFields = lazy.Regexp(`^(\.\w+)*`)
 
 // withFields appends a column, and those of its fields whose names follow it.
 func (p *parser) withFields(list []*node, at int, n *node) []*node {
 	if n.column == nil {
-		n.end += len(foreignFields.FindString(p.ahead(n.end)))
+		n.end += len(foreignFields().FindString(p.ahead(n.end)))
 		n.text = p.text[at:n.end]
 	}
 	list = append(list, n)
@@ -301,7 +301,7 @@ func (p *parser) operator(at int) string {
 // cast parses "cast(a as int)".
 func (p *parser) cast(at int, function string) (list []*node) {
 	for _, x := range p.compound(at + len(function)) {
-		if m := targetType.FindStringSubmatch(p.ahead(x.end)); m != nil {
+		if m := targetType().FindStringSubmatch(p.ahead(x.end)); m != nil {
 			list = append(list, p.node(cast, m[1], at, x.end+len(m[0]), x))
 		}
 	}

@@ -9,12 +9,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/value/edits"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // A Use is a kind of work on a table. Each kind depends on the properties of those before it, too.
@@ -58,8 +58,8 @@ var (
 )
 
 func matching(pattern, description string) values {
-	re := regexp.MustCompile(pattern)
-	return values{description, func(text string) (string, bool) { return text, re.MatchString(text) }}
+	re := lazy.Regexp(pattern)
+	return values{description, func(text string) (string, bool) { return text, re().MatchString(text) }}
 }
 
 // oneOf accepts the words in any letter case.

@@ -1,11 +1,11 @@
 package ledger
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -113,11 +113,11 @@ func (l *Ledger) SeeWriter(info *action.CommitInfo) {
 }
 
 // oldClient matches the Python package before 1.0, and the Rust crate before 0.27.
-var oldClient = regexp.MustCompile(`^"delta-rs\.(py-0|0\.(1?[0-9]|2[0-6]))\.`)
+var oldClient = lazy.Regexp(`^"delta-rs\.(py-0|0\.(1?[0-9]|2[0-6]))\.`)
 
 // Respells reports whether a commit is by delta-rs before 1.0. info may be nil.
 func Respells(info *action.CommitInfo) bool {
-	return info != nil && oldClient.Match(info.Get("clientVersion"))
+	return info != nil && oldClient().Match(info.Get("clientVersion"))
 }
 
 // HintDue reports whether a caller that depends on a spelling has to poll for a new checkpoint. Listings may miss one:

@@ -3,11 +3,11 @@ package encoder
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/store/useragent"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // Options control how files are encoded. The zero value works. No size may be negative.
@@ -123,7 +123,7 @@ func (o *Options) FollowTable(configuration map[string]string) error {
 		o.Column.Codec = codec
 	}
 	if version, ok := configuration[VersionProperty]; ok {
-		o.PagesV2 = version2.MatchString(version)
+		o.PagesV2 = version2().MatchString(version)
 		if !o.PagesV2 && version != "1.0.0" {
 			return fmt.Errorf("table property %s is %q: set it to 1.0.0 or 2.12.0", VersionProperty, version)
 		}
@@ -138,7 +138,7 @@ const (
 )
 
 var (
-	version2 = regexp.MustCompile(`^2\.\d+\.\d+$`)
+	version2 = lazy.Regexp(`^2\.\d+\.\d+$`)
 	// The protocol doesn't name Brotli, and Spark can't read it.
 	codecNames = map[string]leaf.Codec{
 		"none":         leaf.CodecUncompressed,

@@ -7,14 +7,15 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 var (
-	scheme = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+:)([/\\]+)`) // a single letter is a drive
-	drive  = regexp.MustCompile(`^/[A-Za-z]:(?:[/\\]|$)`)
+	scheme = lazy.Regexp(`^([A-Za-z][A-Za-z0-9+.-]+:)([/\\]+)`) // a single letter is a drive
+	drive  = lazy.Regexp(`^/[A-Za-z]:(?:[/\\]|$)`)
 
 	errRemote = errors.New("this is the URL of a remote store, not a local directory")
 	errHost   = errors.New("a file URL can't name another host: write file:///PATH, with three slashes")
@@ -23,7 +24,7 @@ var (
 // IsRemote reports whether a name is a URL other than a file URL. That includes s3:/bucket, which is what
 // [filepath.Join] leaves of a URL, unless a directory is really called "s3:".
 func IsRemote(name string) bool {
-	m := scheme.FindStringSubmatch(name)
+	m := scheme().FindStringSubmatch(name)
 	if m == nil {
 		return false
 	}
@@ -37,7 +38,7 @@ func Of(name string) (string, error) {
 		return "", errRemote
 	}
 	prefix, rest, _ := strings.Cut(name, ":")
-	if !strings.EqualFold(prefix, "file") || !scheme.MatchString(name) {
+	if !strings.EqualFold(prefix, "file") || !scheme().MatchString(name) {
 		return name, nil
 	}
 	windows := runtime.GOOS == "windows"
@@ -52,7 +53,7 @@ func Of(name string) (string, error) {
 
 // FromSlash is like [filepath.FromSlash], but also takes the path of a file URL, which has a slash before its drive.
 func FromSlash(path string) string {
-	if runtime.GOOS == "windows" && drive.MatchString(path) {
+	if runtime.GOOS == "windows" && drive().MatchString(path) {
 		path = path[1:]
 	}
 	return filepath.FromSlash(path)
@@ -67,7 +68,7 @@ func decode(rest string, windows bool) (string, error) {
 	authority, hasHost := strings.CutPrefix(rest, "//")
 	host, path, _ := strings.Cut(authority, "/")
 	switch {
-	case !hasHost, windows && drive.MatchString("/"+host):
+	case !hasHost, windows && drive().MatchString("/"+host):
 		return rooted(rest, windows), nil
 	case authority == "":
 		return "", errors.New("the file URL has no path: write file:///PATH")
@@ -82,7 +83,7 @@ func decode(rest string, windows bool) (string, error) {
 // rooted returns a path that begins with one slash, or on Windows with its drive.
 func rooted(path string, windows bool) string {
 	path = "/" + strings.TrimLeft(path, "/")
-	if windows && drive.MatchString(path) {
+	if windows && drive().MatchString(path) {
 		return path[1:]
 	}
 	return path

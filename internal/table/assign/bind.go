@@ -3,7 +3,6 @@ package assign
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -251,7 +251,7 @@ func checkExact(e predicate.Expr, isCompared bool) error {
 	return nil
 }
 
-var charType = regexp.MustCompile(`\bchar\(`)
+var charType = lazy.Regexp(`\bchar\(`)
 
 // hasCharInside reports whether a column is a struct, an array or a map with values of char(n) at any depth.
 func hasCharInside(c *schema.Column) bool {
@@ -260,5 +260,5 @@ func hasCharInside(c *schema.Column) bool {
 	}
 	// Only the text of a schema tells char(n) from varchar(n) in an array or a map.
 	text, err := schema.Format([]*schema.Field{{Name: "c", Type: c.Type}})
-	return err != nil || charType.MatchString(text)
+	return err != nil || charType().MatchString(text)
 }

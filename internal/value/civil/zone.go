@@ -3,6 +3,7 @@ package civil
 import (
 	"math"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -65,7 +66,7 @@ func Disputed(zone *time.Location) bool {
 	if !ok {
 		region, place = "", region
 	}
-	return disputed[region][place]
+	return disputed()[region][place]
 }
 
 // disputed are the zones by region whose histories differ between databases. Some are built so that a zone is a link to
@@ -77,7 +78,7 @@ func Disputed(zone *time.Location) bool {
 // and Pacific/Midway by a day. All but Tijuana, Tehran and their other names agree from 1970 on, and those from 1980
 // on. Older names of the same zones, which are links, were added, and Local, of which only the machine knows what it
 // is.
-var disputed = func() map[string]map[string]bool {
+var disputed = sync.OnceValue(func() map[string]map[string]bool {
 	zones := map[string]map[string]bool{}
 	for region, places := range disputedNames {
 		zones[region] = map[string]bool{}
@@ -86,7 +87,7 @@ var disputed = func() map[string]map[string]bool {
 		}
 	}
 	return zones
-}()
+})
 
 var disputedNames = map[string]string{
 	"": `Local CET CST6CDT EET EST5EDT Iceland Iran MET MST7MDT PST8PDT WET`,

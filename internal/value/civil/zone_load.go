@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 	_ "time/tzdata" // Windows and small images have no database of zones
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // ErrNoZone says that a name is not a time zone for Spark, with any release of the zone database.
@@ -47,10 +48,10 @@ func mayBeZone(name string) bool {
 	}
 	region, place, _ := strings.Cut(name, "/")
 	_, isRegion := zoneNames[region]
-	return isRegion && region != "" && placeName.MatchString(place)
+	return isRegion && region != "" && placeName().MatchString(place)
 }
 
-var placeName = regexp.MustCompile(`^[A-Z][\w+-]*(/[A-Z][\w+-]*)?$`)
+var placeName = lazy.Regexp(`^[A-Z][\w+-]*(/[A-Z][\w+-]*)?$`)
 
 // zoneSpellings returns the names of the zones by their lower case.
 var zoneSpellings = sync.OnceValue(func() map[string]string {

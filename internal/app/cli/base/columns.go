@@ -2,13 +2,13 @@ package base
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -77,11 +77,11 @@ func hasType(t schema.Type, matches func(schema.Type) bool) bool {
 }
 
 // pathAndRest splits text at the first blank outside back quotes.
-var pathAndRest = regexp.MustCompile("^\\s*((?:`[^`]*`|[^`\\s])+)\\s+(\\S.*)$")
+var pathAndRest = lazy.Regexp("^\\s*((?:`[^`]*`|[^`\\s])+)\\s+(\\S.*)$")
 
 // ColumnAndType reads the path of a column and a type, such as "address.zip string".
 func ColumnAndType(flag, text string) (column string, t arrow.DataType, err error) {
-	parts := pathAndRest.FindStringSubmatch(text)
+	parts := pathAndRest().FindStringSubmatch(text)
 	if parts == nil {
 		return "", nil, Usagef("%s %q: give a column and its new type, such as 'id bigint'", flag, text)
 	}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/app/history"
 	"github.com/deltaskip/deltaskip/internal/delta/catalyst"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -251,7 +251,7 @@ func Joined(e predicate.Expr, table *schema.Table) bool {
 }
 
 // partitionPart is a part of a partition as errors and folders name it, such as site=berlin.
-var partitionPart = regexp.MustCompile("^\\s*`?([^=<>!`]+?)`?\\s*=\\s*([^=<>!'\"`()]*?)\\s*$")
+var partitionPart = lazy.Regexp("^\\s*`?([^=<>!`]+?)`?\\s*=\\s*([^=<>!'\"`()]*?)\\s*$")
 
 // ParsePartition reads a partition as errors name it, [site=berlin, day=2026-01-31], or as folders do,
 // site=berlin/day=2026-01-31. It returns nil for everything else, and for text that means the same, or something else,
@@ -270,7 +270,7 @@ func ParsePartition(text string, table *schema.Table, env predicate.Env) predica
 	}
 	var list []predicate.Expr
 	for part := range strings.SplitSeq(strings.Trim(inner, "/"), separator) {
-		m := partitionPart.FindStringSubmatch(part)
+		m := partitionPart().FindStringSubmatch(part)
 		if m == nil {
 			return nil
 		}

@@ -2,16 +2,17 @@ package base
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // dayFirst and yearFirst are dates as people type them: 31.01.2026, 1/31/2026, 2026/1/31.
 var (
-	dayFirst  = regexp.MustCompile(`\b(\d{1,2})([./-])(\d{1,2})[./-](\d{4})\b`)
-	yearFirst = regexp.MustCompile(`(['"]?)\b(\d{4})([./-])(\d{1,2})[./-](\d{1,2})\b`)
+	dayFirst  = lazy.Regexp(`\b(\d{1,2})([./-])(\d{1,2})[./-](\d{4})\b`)
+	yearFirst = lazy.Regexp(`(['"]?)\b(\d{4})([./-])(\d{1,2})[./-](\d{1,2})\b`)
 )
 
 // withDates adds to an error how to write the dates of a text, if it has dates in another form.
@@ -38,14 +39,14 @@ func sqlDates(text string) (forms []string) {
 			forms = append(forms, form)
 		}
 	}
-	if m := dayFirst.FindStringSubmatch(text); m != nil {
+	if m := dayFirst().FindStringSubmatch(text); m != nil {
 		add(m[4], m[3], m[1])
 		if m[2] != "." { // dots put the day first everywhere
 			add(m[4], m[1], m[3])
 		}
 		return forms
 	}
-	if m := yearFirst.FindStringSubmatch(text); m != nil && (m[1] == "" || m[3] != "-") {
+	if m := yearFirst().FindStringSubmatch(text); m != nil && (m[1] == "" || m[3] != "-") {
 		add(m[2], m[4], m[5])
 	}
 	return forms

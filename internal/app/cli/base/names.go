@@ -2,18 +2,19 @@ package base
 
 import (
 	"encoding/csv"
-	"regexp"
 	"strings"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // Users write a name as it is, or in back quotes as in SQL. The library takes most names without quotes.
 
 // quotedName matches a name in back quotes at the start of a text, with the blanks around it.
-var quotedName = regexp.MustCompile("^ *`((?:[^`]|``)+)` *")
+var quotedName = lazy.Regexp("^ *`((?:[^`]|``)+)` *")
 
 // PlainName returns a name without its back quotes, if it has any.
 func PlainName(text string) string {
-	if m := quotedName.FindStringSubmatch(text); m != nil && m[0] == text {
+	if m := quotedName().FindStringSubmatch(text); m != nil && m[0] == text {
 		return strings.ReplaceAll(m[1], "``", "`")
 	}
 	return text
@@ -23,7 +24,7 @@ func PlainName(text string) string {
 func cutOutsideQuotes(text string, separator byte) (before, after string, found bool) {
 	for i := 0; i < len(text); i++ {
 		if i == 0 || text[i-1] == '.' {
-			i += len(quotedName.FindString(text[i:]))
+			i += len(quotedName().FindString(text[i:]))
 		}
 		if i < len(text) && text[i] == separator {
 			return text[:i], text[i+1:], true

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -14,6 +13,8 @@ import (
 	pretty "github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 	"golang.org/x/term"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // PrintJSON writes v as one line.
@@ -43,11 +44,11 @@ func Wrap(w *bufio.Writer, indent, hanging int, text string) {
 }
 
 // CodeWord matches a word of SQL or Python. Quoted text belongs to its word, whatever it contains.
-var CodeWord = regexp.MustCompile(`(?s)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|[^ ])+`)
+var CodeWord = lazy.Regexp(`(?s)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|[^ ])+`)
 
 // WrapCode is like wrap, for code that people paste. It never breaks or changes a quoted value or name.
 func WrapCode(w *bufio.Writer, indent int, code string) {
-	wrapWords(w, indent, 2, CodeWord.FindAllString(code, -1))
+	wrapWords(w, indent, 2, CodeWord().FindAllString(code, -1))
 }
 
 func wrapWords(w *bufio.Writer, indent, hanging int, words []string) {

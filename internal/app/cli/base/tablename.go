@@ -3,7 +3,6 @@ package base
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/catalog"
 	"github.com/deltaskip/deltaskip/internal/store/localpath"
 	"github.com/deltaskip/deltaskip/internal/store/urlsecret"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // InCatalog reports whether a TABLE argument is a name in a catalog.
@@ -34,21 +34,21 @@ func checkURLs(cmd *cobra.Command) error {
 }
 
 // pathInName is the path in a name such as delta.`/data/events`.
-var pathInName = regexp.MustCompile("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")
+var pathInName = lazy.Regexp("^(?:spark_catalog\\.)?(?i:delta)\\.`(.+)`$")
 
 // pathInLog matches a table's log or a file in it. Its groups are the table, and the parameters of a URL.
-var pathInLog = regexp.MustCompile(`^(.+?)[/\\]_delta_log(?:[/\\][^?]*)?(\?.*)?$`)
+var pathInLog = lazy.Regexp(`^(.+?)[/\\]_delta_log(?:[/\\][^?]*)?(\?.*)?$`)
 
 // TableFolder returns the folder of a table from the forms in which engines print it: delta.`/data/events`,
 // file:/data/events, /data/events/_delta_log.
 func TableFolder(name string) string {
-	if m := pathInName.FindStringSubmatch(name); m != nil {
+	if m := pathInName().FindStringSubmatch(name); m != nil {
 		name = strings.ReplaceAll(m[1], "``", "`")
 	}
 	if dir, err := localpath.Of(name); err == nil { // opening the table reports the error
 		name = dir
 	}
-	if m := pathInLog.FindStringSubmatch(name); m != nil {
+	if m := pathInLog().FindStringSubmatch(name); m != nil {
 		name = m[1] + m[2]
 	}
 	return name
@@ -78,10 +78,10 @@ func SqlName(table string) string {
 const namePart = "(?:[\\pL\\pN_]+|`(?:[^`]|``)+`|\"[^\"]+\")"
 
 var (
-	namePartPattern = regexp.MustCompile(namePart)
+	namePartPattern = lazy.Regexp(namePart)
 	// TargetPattern matches a table's name with an optional alias, and nothing else: no second table, no join, no
 	// partition and no version.
-	TargetPattern = regexp.MustCompile(
+	TargetPattern = lazy.Regexp(
 		`^(` + namePart + `(?:\.` + namePart + `)*)(?:\s+(?:(?i:AS)\s+)?` + namePart + `)?$`)
 )
 
@@ -89,15 +89,15 @@ var (
 // argument. Only a catalog knows what a name stands for. So each part of the name must agree with the table's own name,
 // or with its folder and those above it, as in sales.db/events.
 func NamesTable(target, table string, m *action.Metadata) bool {
-	match := TargetPattern.FindStringSubmatch(target)
+	match := TargetPattern().FindStringSubmatch(target)
 	if match == nil {
 		return false
 	}
-	if pathInName.MatchString(match[1]) {
+	if pathInName().MatchString(match[1]) {
 		return sameFolder(TableFolder(match[1]), table)
 	}
 	var parts []string
-	for _, part := range namePartPattern.FindAllString(match[1], -1) {
+	for _, part := range namePartPattern().FindAllString(match[1], -1) {
 		parts = append(parts, strings.Trim(part, "`\""))
 	}
 	if len(parts) == 3 && slices.Contains([]string{"spark_catalog", "hive_metastore"}, parts[0]) {

@@ -35,7 +35,7 @@ func (c *checking) remedies(ctx context.Context, found *conflict.Conflict) []rem
 	}
 	if c.loss != nil {
 		job.Message = c.loss.Message
-		if base.TargetPattern.MatchString(c.loss.Table) {
+		if base.TargetPattern().MatchString(c.loss.Table) {
 			job.Table = c.loss.Table
 		}
 		if c.loss.unknownReads {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/app/rowfile"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/internal/table/unapplied"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -298,7 +298,7 @@ func (l *load) explain(err error, first int64) error {
 	}
 	if bad, ok := errors.AsType[*live.KeyError](err); ok {
 		reason := withFlags.Replace(bad.Reason)
-		if m := otherRow.FindStringSubmatch(reason); m != nil {
+		if m := otherRow().FindStringSubmatch(reason); m != nil {
 			row, _ := strconv.ParseInt(m[1], 10, 64) // the library has printed it
 			reason = l.input.Place(row) + reason[len(m[0]):]
 		}
@@ -319,7 +319,7 @@ func (l *load) explain(err error, first int64) error {
 }
 
 // otherRow matches the position by which a [live.KeyError] names a row with the same key.
-var otherRow = regexp.MustCompile(`^row (\d+)`)
+var otherRow = lazy.Regexp(`^row (\d+)`)
 
 // withFlags puts flags in place of the options that the library's messages name.
 var withFlags = strings.NewReplacer(

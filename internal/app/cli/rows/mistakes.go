@@ -2,13 +2,13 @@ package rows
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -16,10 +16,10 @@ import (
 // This file finds values of --set and --set-expr that probably don't mean what the user thinks.
 
 var (
-	likeSQL = regexp.MustCompile(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
+	likeSQL = lazy.Regexp(`(?is)^(?:'.*'|".*"|\w+\(.*\)|.*\|\|.*|` +
 		`current_(?:date|timestamp)|(?:date|timestamp) '.*'|case\b.*\swhen\s.*\sthen\s.*\send)$`)
 	// separator matches what people put between assignments. Spaces and & are left out: logs and URLs have them.
-	separator = regexp.MustCompile(`(?i)[,;]|\sAND\s`)
+	separator = lazy.Regexp(`(?i)[,;]|\sAND\s`)
 )
 
 // errSetsZeros ends the error for a value of --set such as 007, in a column of numbers.
@@ -38,7 +38,7 @@ func checkText(f arrow.Field, text string, table *schema.Table) error {
 		doubt = "is one text: to set several columns, repeat --set"
 	case isColumn(text, table):
 		doubt = "is a text, and not the value of that column: for that value, use --set-expr"
-	case likeSQL.MatchString(trimmed):
+	case likeSQL().MatchString(trimmed):
 		doubt = "looks like SQL, but --set takes a plain value without quotes: for SQL, use --set-expr"
 	default:
 		return nil
@@ -59,7 +59,7 @@ func valueAdvice(text string, table *schema.Table) string {
 		return ": for no value, use --set-null"
 	case setsAnother(text, table):
 		return ": repeat --set for each column"
-	case likeSQL.MatchString(text) || isColumn(operand, table):
+	case likeSQL().MatchString(text) || isColumn(operand, table):
 		return ": --set takes a plain value without quotes, not SQL: for SQL, use --set-expr"
 	}
 	return ""
@@ -67,7 +67,7 @@ func valueAdvice(text string, table *schema.Table) string {
 
 // setsAnother reports whether a value goes on with a second assignment, as in --set name=Ann,age=7.
 func setsAnother(text string, table *schema.Table) bool {
-	return slices.ContainsFunc(separator.Split(text, -1)[1:], func(pair string) bool {
+	return slices.ContainsFunc(separator().Split(text, -1)[1:], func(pair string) bool {
 		name, _, found := strings.Cut(pair, "=")
 		return found && isColumn(name, table)
 	})
