@@ -118,25 +118,31 @@ func (t *Table) Append(ctx context.Context, batches ...arrow.RecordBatch) (Commi
 //
 // Each call makes a file, except that small appends beside upserts may share one. Small files make a table slow to
 // read, so collect rows for some seconds before you append them. A [Collector] does this for many callers.
-func (t *Table) AppendWith(
-	ctx context.Context, o AppendOptions, batches ...arrow.RecordBatch,
-) (_ Committed, err error) {
+func (t *Table) AppendWith(ctx context.Context, o AppendOptions, batches ...arrow.RecordBatch) (Committed, error) {
+	return t.observeAppend(ctx, func(ctx context.Context) (ChangeResult, error) {
+		return t.appendBatches(ctx, o, batches)
+	})
+}
+
+func (t *Table) appendBatches(
+	ctx context.Context, o AppendOptions, batches []arrow.RecordBatch,
+) (_ ChangeResult, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	if err := checkBatches(batches); err != nil {
-		return Committed{}, err
+		return ChangeResult{}, err
 	}
 	defer t.enter().Leave(ctx)
 	numbers := t.live.Batches()
-	committed, shared, err := t.appendShared(ctx, o, batches)
+	result, shared, err := t.appendShared(ctx, o, batches)
 	if !shared {
-		committed, err = t.appendAlone(ctx, o, batches)
+		result, err = t.appendAlone(ctx, o, batches)
 	}
-	return committed, numbers.UnlessOvertaken(ctx, o.Actions, err)
+	return result, numbers.UnlessOvertaken(ctx, o.Actions, err)
 }
 
 // appendAlone writes batches to files of their own, and commits them.
-func (t *Table) appendAlone(ctx context.Context, o AppendOptions, batches []arrow.RecordBatch) (Committed, error) {
+func (t *Table) appendAlone(ctx context.Context, o AppendOptions, batches []arrow.RecordBatch) (ChangeResult, error) {
 	a := t.newAppend(o, func(yield func(arrow.RecordBatch, error) bool) {
 		for i := 0; i < len(batches) && yield(batches[i], nil); i++ {
 		}
@@ -153,14 +159,16 @@ func (t *Table) appendAlone(ctx context.Context, o AppendOptions, batches []arro
 // the new definition, and written again.
 func (t *Table) AppendStream(
 	ctx context.Context, o AppendOptions, batches iter.Seq2[arrow.RecordBatch, error],
-) (_ Committed, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	a := t.newAppend(o, batches)
-	a.rows.Once = true
-	numbers := t.live.Batches()
-	committed, err := a.commit(ctx)
-	return committed, numbers.UnlessOvertaken(ctx, o.Actions, err)
+) (Committed, error) {
+	return t.observeAppend(ctx, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		a := t.newAppend(o, batches)
+		a.rows.Once = true
+		numbers := t.live.Batches()
+		result, err := a.commit(ctx)
+		return result, numbers.UnlessOvertaken(ctx, o.Actions, err)
+	})
 }
 
 // checkBatches refuses record batches that are nil or released.
@@ -175,11 +183,11 @@ func checkBatches(batches []arrow.RecordBatch) error {
 
 // A blindAppend is an append that reads nothing of the table.
 type blindAppend struct {
-	t         *Table
-	o         AppendOptions
-	rows      load.Load
-	batches   []arrow.RecordBatch // the same rows; nil for a stream
-	committed Committed
+	t       *Table
+	o       AppendOptions
+	rows    load.Load
+	batches []arrow.RecordBatch // the same rows; nil for a stream
+	result  ChangeResult
 }
 
 func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, error]) *blindAppend {
@@ -193,11 +201,11 @@ func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, 
 	}}
 }
 
-func (a *blindAppend) commit(ctx context.Context) (Committed, error) {
+func (a *blindAppend) commit(ctx context.Context) (ChangeResult, error) {
 	ctx = a.t.live.Cleanups.Adopt(ctx)
 	err := a.t.live.Do(ctx, func(c *live.Call) error { return a.run(ctx, c) })
 	a.rows.Finish(ctx, err)
-	return a.committed, err
+	return a.result, err
 }
 
 // run writes and commits the rows. If another writer changes the definition, it writes them again: they were checked
@@ -218,6 +226,7 @@ func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 	attempts := 0
 	attempt := func() error {
 		attempts++
+		a.result.Attempts = attempts
 		if attempts > 1 {
 			if err := c.Poll(ctx); err != nil {
 				return err
@@ -237,14 +246,21 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 		return err
 	}
 	txn.Actions = slices.Concat(a.o.Actions, a.rows.Actions())
-	metrics := map[string]int64{"numFiles": int64(len(a.rows.Adds)), "numOutputRows": a.rows.Rows, "numOutputBytes": 0}
+	var bytes int64
 	for _, add := range a.rows.Adds {
 		txn.Actions = append(txn.Actions, add)
-		metrics["numOutputBytes"] += add.Size
+		bytes += add.Size
 	}
+	a.result.RowsInserted = a.rows.Rows
+	a.result.FilesAdded = len(a.rows.Adds)
+	a.result.BytesAdded = bytes
 	if len(txn.Actions) == 0 { // there are no rows
-		a.committed = Committed{Version: txn.ReadVersion}
+		a.result.Version = txn.ReadVersion
+		a.result.Committed = Committed{Version: txn.ReadVersion}
 		return nil
+	}
+	metrics := map[string]int64{
+		"numFiles": int64(len(a.rows.Adds)), "numOutputRows": a.rows.Rows, "numOutputBytes": bytes,
 	}
 	parameters := map[string]string{"mode": "Append", "partitionBy": operation.List(txn.Metadata.PartitionColumns...)}
 	txn.CommitInfo = operation.Info("WRITE", parameters, metrics)
@@ -254,7 +270,8 @@ func (a *blindAppend) writeAndCommit(ctx context.Context, c *live.Call) error {
 		return err
 	}
 	defer end()
-	a.committed, err = c.Commit(ctx, txn)
+	a.result.Committed, err = c.Commit(ctx, txn)
+	a.result.Version = a.result.Committed.Version
 	return err
 }
 

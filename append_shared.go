@@ -31,30 +31,30 @@ func (t *Table) setUpSharedAppends() {
 // appendShared appends rows to the files of other appends. If shared is false, nothing was written.
 func (t *Table) appendShared(
 	ctx context.Context, o AppendOptions, batches []arrow.RecordBatch,
-) (_ Committed, shared bool, _ error) {
+) (_ ChangeResult, shared bool, _ error) {
 	number, plain := o.onlyNumber()
 	if !plain || len(batches) != 1 || !t.queue.LetsAppendShare(batches[0]) {
-		return Committed{}, false, nil
+		return ChangeResult{}, false, nil
 	}
 	own := newCollected(ctx, batches)
 	own.batch = number
 	if !t.appends.Join(own) {
-		return Committed{}, false, nil
+		return ChangeResult{}, false, nil
 	}
 	defer holdup.Behind(ctx, t.appendWaits).End()
 	select {
 	case <-own.done:
-		return own.committed, true, own.err
+		return own.result, true, own.err
 	case <-ctx.Done():
 	case <-time.After(gather.LeaveDelay): // it can commit by itself, however long the groups before it take
 	}
 	switch {
 	case !t.appends.LeaveBefore(own, own.done):
-		return own.committed, true, own.err
+		return own.result, true, own.err
 	case ctx.Err() != nil:
-		return Committed{}, true, notAppended(ctx)
+		return ChangeResult{}, true, notAppended(ctx)
 	}
-	return Committed{}, false, nil
+	return ChangeResult{}, false, nil
 }
 
 // onlyNumber reports whether the options set nothing but the number of one batch. The number is nil if there is none.

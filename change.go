@@ -28,12 +28,14 @@ func (t *Table) Delete(ctx context.Context, where string) (ChangeResult, error) 
 // While other deletes, updates or transactions of the Table are in progress, a small delete shares a version with them,
 // as in [Table.TransactWith]. The history calls that version a MERGE, unless it has only deletes.
 // ChangeOptions.OwnVersion prevents this.
-func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	defer t.enter().Leave(ctx)
-	defer t.beginCall().End()
-	return t.changes.Delete(ctx, where, o)
+func (t *Table) DeleteWith(ctx context.Context, where string, o ChangeOptions) (ChangeResult, error) {
+	return t.observeChange(ctx, opDelete, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		defer t.enter().Leave(ctx)
+		defer t.beginCall().End()
+		return t.changes.Delete(ctx, where, o)
+	})
 }
 
 // Update changes the rows for which a predicate is TRUE. It is [Table.UpdateWith] without options.
@@ -57,12 +59,18 @@ func (t *Table) Update(
 // the row has a value. Otherwise UpdateWith behaves like [Table.DeleteWith].
 func (t *Table) UpdateWith(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), o ChangeOptions,
-) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	defer t.enter().Leave(ctx)
-	defer t.beginCall().End()
-	return t.changes.Update(ctx, where, change.ByFunction(set), o)
+) (ChangeResult, error) {
+	return t.update(ctx, where, change.ByFunction(set), o)
+}
+
+func (t *Table) update(ctx context.Context, where string, set change.Setter, o ChangeOptions) (ChangeResult, error) {
+	return t.observeChange(ctx, opUpdate, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		defer t.enter().Leave(ctx)
+		defer t.beginCall().End()
+		return t.changes.Update(ctx, where, set, o)
+	})
 }
 
 // Assignments are the SET clause of [Table.UpdateExpr].
@@ -91,20 +99,18 @@ func (t *Table) UpdateExpr(ctx context.Context, where string, set Assignments) (
 // as rand() or a subquery. Otherwise UpdateExprWith behaves like [Table.UpdateWith].
 func (t *Table) UpdateExprWith(
 	ctx context.Context, where string, set Assignments, o ChangeOptions,
-) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	defer t.enter().Leave(ctx)
-	defer t.beginCall().End()
-	return t.changes.Update(ctx, where, assign.New(set.SQL, set.Args), o)
+) (ChangeResult, error) {
+	return t.update(ctx, where, assign.New(set.SQL, set.Args), o)
 }
 
 // change carries out work that the command describes, such as a deletion that is limited to the rows that a user has
 // confirmed. It handles conflicts and errors like [Table.DeleteWith].
-func (t *Table) change(ctx context.Context, w change.Work, o ChangeOptions) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	return change.Run(ctx, change.On(t.live), w, o)
+func (t *Table) change(ctx context.Context, w change.Work, o ChangeOptions) (ChangeResult, error) {
+	return t.observeChange(ctx, strings.ToLower(w.Operation), func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		return change.Run(ctx, change.On(t.live), w, o)
+	})
 }
 
 // Upsert replaces the rows of the table that have the same keys as rows of the batch, and inserts the others, in one
@@ -136,9 +142,12 @@ func (t *Table) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...str
 // deletion vectors, the work is done again. Of two concurrent upserts of one key, the later one replaces the row of the
 // other. The batch has to fit the table, as in [Table.AppendWith]. Rows whose keys can't be used are a [*KeyError].
 // After an error that matches [ErrOutcomeUnknown], call [Table.Resolve]. After any other error the table is unchanged.
-func (t *Table) UpsertWith(
-	ctx context.Context, o UpsertOptions, batch arrow.RecordBatch,
-) (_ ChangeResult, err error) {
+func (t *Table) UpsertWith(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (ChangeResult, error) {
+	upsert := func(ctx context.Context) (ChangeResult, error) { return t.upsert(ctx, o, batch) }
+	return t.observeChange(ctx, opUpsert, upsert)
+}
+
+func (t *Table) upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (_ ChangeResult, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	defer t.enter().Leave(ctx)
@@ -158,9 +167,11 @@ func (t *Table) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeR
 // DeleteKeysWith is [Table.DeleteKeys] with options, such as the number of a batch.
 func (t *Table) DeleteKeysWith(
 	ctx context.Context, keys arrow.RecordBatch, o ChangeOptions,
-) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	defer t.enter().Leave(ctx)
-	return t.queue.DeleteKeys(ctx, keys, o)
+) (ChangeResult, error) {
+	return t.observeChange(ctx, opDelete, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		defer t.enter().Leave(ctx)
+		return t.queue.DeleteKeys(ctx, keys, o)
+	})
 }

@@ -43,14 +43,14 @@ const lastCommit = time.Second
 
 // collected are the rows of one call.
 type collected struct {
-	ctx       context.Context // in a Collector, it ends only lastCommit after the caller's deadline
-	batch     *Txn            // nil if the rows have no number
-	rows      []arrow.RecordBatch
-	schema    *arrow.Schema // of the first batch; nil if there is none
-	count     int64
-	done      chan struct{} // is closed when there is a result:
-	committed Committed
-	err       error
+	ctx    context.Context // in a Collector, it ends only lastCommit after the caller's deadline
+	batch  *Txn            // nil if the rows have no number
+	rows   []arrow.RecordBatch
+	schema *arrow.Schema // of the first batch; nil if there is none
+	count  int64
+	done   chan struct{} // is closed when there is a result:
+	result ChangeResult
+	err    error
 }
 
 func newCollected(ctx context.Context, rows []arrow.RecordBatch) *collected {
@@ -65,11 +65,11 @@ func newCollected(ctx context.Context, rows []arrow.RecordBatch) *collected {
 }
 
 // answer gives the call its result, unless its caller has left with an earlier one.
-func (one *collected) answer(committed Committed, err error) {
+func (one *collected) answer(result ChangeResult, err error) {
 	select {
 	case <-one.done:
 	default:
-		one.committed = committed
+		one.result = result
 		one.err = live.WithCause(one.ctx, err)
 		close(one.done)
 	}
@@ -97,14 +97,23 @@ func notAppended(ctx context.Context) error {
 func (c *Collector) Append(
 	ctx context.Context, source string, batch int64, rows ...arrow.RecordBatch,
 ) (Committed, error) {
-	if ctx.Err() != nil {
-		return Committed{}, notAppended(ctx)
-	}
 	if c.Table == nil {
 		return Committed{}, errors.New("deltaskip: the Collector has no table: set its field Table")
 	}
+	return c.Table.observeAppend(ctx, func(ctx context.Context) (ChangeResult, error) {
+		return c.collect(ctx, source, batch, rows)
+	})
+}
+
+// collect does the work of [Collector.Append].
+func (c *Collector) collect(
+	ctx context.Context, source string, batch int64, rows []arrow.RecordBatch,
+) (ChangeResult, error) {
+	if ctx.Err() != nil {
+		return ChangeResult{}, notAppended(ctx)
+	}
 	if err := checkBatches(rows); err != nil {
-		return Committed{}, err
+		return ChangeResult{}, err
 	}
 	own := newCollected(context.WithoutCancel(ctx), rows)
 	actions := c.Options.Actions
@@ -113,12 +122,12 @@ func (c *Collector) Append(
 		actions = append(slices.Clip(actions), own.batch)
 	}
 	numbers := c.Table.live.Batches() // a higher number may commit while the rows wait
-	committed, err := c.await(ctx, own)
-	return committed, numbers.UnlessOvertaken(context.WithoutCancel(ctx), actions, err)
+	result, err := c.await(ctx, own)
+	return result, numbers.UnlessOvertaken(context.WithoutCancel(ctx), actions, err)
 }
 
 // await joins the queue, and returns the outcome of the rows. ctx is the caller's.
-func (c *Collector) await(ctx context.Context, own *collected) (_ Committed, err error) {
+func (c *Collector) await(ctx context.Context, own *collected) (_ ChangeResult, err error) {
 	c.setUp.Do(func() {
 		c.queue = gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit, InOrder: sameSource}
 		c.queue.Spare = &gather.Queue[*collected]{Begin: c.newGroup, Commit: c.commit}
@@ -138,13 +147,13 @@ func (c *Collector) await(ctx context.Context, own *collected) (_ Committed, err
 	}
 	select {
 	case <-own.done:
-		return own.committed, own.err
+		return own.result, own.err
 	case <-own.ctx.Done():
 	}
 	if !c.queue.LeaveBefore(own, own.done) {
-		return own.committed, own.err
+		return own.result, own.err
 	}
-	return Committed{}, notAppended(own.ctx)
+	return ChangeResult{}, notAppended(own.ctx)
 }
 
 // newGroup admits rows of one schema. Rows of other schemas follow at once, because they have waited as long.
@@ -168,7 +177,7 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	var rows []arrow.RecordBatch
 	for _, one := range group {
 		if one.ctx.Err() != nil {
-			one.answer(Committed{}, notAppended(one.ctx))
+			one.answer(ChangeResult{}, notAppended(one.ctx))
 			continue
 		}
 		staying = append(staying, one)
@@ -181,14 +190,14 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	if len(staying) == 0 {
 		return gather.Outcome[*collected]{}
 	}
-	tell := func(i int, unknown error) { staying[i].answer(Committed{}, unknown) }
+	tell := func(i int, unknown error) { staying[i].answer(ChangeResult{}, unknown) }
 	ctx, stop := gather.Share(context.Background(), callers, tell)
 	defer stop()
-	var committed Committed
+	var result ChangeResult
 	var err error
 	panicked := host.Guard(func() error {
 		defer c.Table.enter().Leave(ctx)
-		committed, err = c.Table.appendAlone(c.waits.Attach(host.Shared(ctx, c.Table.live.Life)), o, rows)
+		result, err = c.Table.appendAlone(c.waits.Attach(host.Shared(ctx, c.Table.live.Life)), o, rows)
 		return nil
 	})
 	if panicked != nil { // it may have come from a callback of the commit
@@ -200,8 +209,11 @@ func (c *Collector) commit(group []*collected) gather.Outcome[*collected] {
 	if len(staying) > 1 && err != nil && !concernsAll(err) {
 		return gather.Outcome[*collected]{Split: true}
 	}
-	for _, one := range staying {
-		one.answer(committed, err)
+	result.Shared = len(staying) - 1
+	for i, one := range staying {
+		result.Position = i
+		result.RowsInserted = one.count
+		one.answer(result, err)
 	}
 	return gather.Outcome[*collected]{}
 }

@@ -88,3 +88,4 @@ package deltaskip
 //     [Table.Close].
 //  6. No result comes from an old version. A result, an empty result and a rejection are about a version that was the
 //     newest at some moment during the call. Only Head, Schema, CheckRows and Begin may lag.
+//  7. Each call that reads or writes rows reports one event to the observer, and that event has no value of a row.

@@ -132,6 +132,7 @@ type Committed = conflict.Committed
 //	RowsUpdated  int64      among RowsInserted, those that replaced others
 //	RowsCopied   int64      unchanged rows of rewritten files
 //	FilesRemoved, FilesMarked, FilesRewritten, FilesAdded, FilesSearched, FilesKept int
+//	BytesAdded, BytesRemoved int64
 //	Attempts     int
 //	Conflicts    []*Conflict  the reason for each attempt after the first
 type ChangeResult = params.Result

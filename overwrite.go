@@ -36,8 +36,10 @@ type OverwriteOptions = params.OverwriteOptions
 // Otherwise Overwrite handles conflicts and errors like [Table.DeleteWith].
 func (t *Table) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
-) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	return change.Overwrite(ctx, change.On(t.live), o, batches)
+) (ChangeResult, error) {
+	return t.observeChange(ctx, opOverwrite, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		return change.Overwrite(ctx, change.On(t.live), o, batches)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/deltalog"
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/feed"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
@@ -23,19 +24,35 @@ func Where(sql string, args ...any) Query { return Query{Where: sql, Args: args}
 //
 //	for batch, err := range table.Scan(ctx, deltaskip.Where("id < ?", 500)) { … }
 func (t *Table) Scan(ctx context.Context, q Query) iter.Seq2[arrow.RecordBatch, error] {
-	return scan.Batches(func() (*Reader, error) { return t.Reader(ctx, q) })
+	open := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] { return t.batches(ctx, q, scan.Open) }
+	return observeLoop(ctx, t, opScan, arrow.RecordBatch.NumRows, open)
+}
+
+// An openReader is like [scan.Open].
+type openReader func(context.Context, scan.Version, Query) (*Reader, error)
+
+// batches iterates over the batches of [Table.reader].
+func (t *Table) batches(ctx context.Context, q Query, open openReader) iter.Seq2[arrow.RecordBatch, error] {
+	return scan.Batches(func() (*Reader, error) { return t.reader(ctx, q, open) })
 }
 
 // Reader is like [Table.Scan], for code that takes an Arrow RecordReader. ctx covers the whole scan. Release the result
 // before you close the table.
 func (t *Table) Reader(ctx context.Context, q Query) (*Reader, error) {
-	return t.reader(ctx, q, scan.Open)
+	ctx, query := t.beginQuery(ctx, opScan)
+	r, err := t.reader(ctx, q, scan.Open)
+	if err != nil {
+		query.report(scan.Outcome{Err: err})
+		return nil, err
+	}
+	scan.AtEnd(r, query.report)
+	return r, nil
 }
 
 // reader chooses the version by q, and passes it to open.
-func (t *Table) reader(
-	ctx context.Context, q Query, open func(context.Context, scan.Version, Query) (*Reader, error),
-) (r *Reader, err error) {
+func (t *Table) reader(ctx context.Context, q Query, open openReader) (r *Reader, err error) {
+	ctx, end := t.label(ctx, labels.Scan) // the goroutines of the scan keep the labels
+	defer end()
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	reading := t.beginReading(q) // until it ends, this process deletes no file of the version
@@ -51,13 +68,17 @@ func (t *Table) reader(
 		reading.End()
 		return nil, err
 	}
-	scan.AtEnd(r, reading.End)
+	scan.AtEnd(r, func(scan.Outcome) { reading.End() })
 	return r, nil
 }
 
 // Count returns the number of rows of a query. It takes a file's number from the log if there is no predicate, or if
 // partition values prove it. It opens the other files that may match, and reads only the footer if that decides.
-func (t *Table) Count(ctx context.Context, q Query) (n int64, err error) {
+func (t *Table) Count(ctx context.Context, q Query) (int64, error) {
+	return t.observeCount(ctx, func(ctx context.Context) (int64, error) { return t.countRows(ctx, q) })
+}
+
+func (t *Table) countRows(ctx context.Context, q Query) (n int64, err error) {
 	ctx, explain := t.track(ctx)
 	defer explain(&err)
 	defer t.beginReading(q).End()
@@ -78,6 +99,7 @@ type readFunc func(context.Context, scan.Version) (discard func(), err error)
 func (t *Table) atVersion(ctx context.Context, q Query, read readFunc) error {
 	if q.Version == nil && q.Time.IsZero() {
 		return t.state.Read(ctx, func(ctx context.Context, v live.Version) (func(), error) {
+			scan.MeterOf(ctx).Reset() // a read of an old version was dropped
 			return read(ctx, scan.Shared(t.state, v))
 		})
 	}
@@ -115,6 +137,12 @@ var (
 // Updates, upserts and deletes that rewrite files need the table property delta.enableChangeDataFeed. Appends, and
 // deletes by deletion vectors, don't. Iteration stops at the first error.
 func (t *Table) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[arrow.RecordBatch, error] {
+	read := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] { return t.changedRows(ctx, q) }
+	open := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] { return t.labelLoop(ctx, read) }
+	return observeLoop(ctx, t, opChanges, arrow.RecordBatch.NumRows, open)
+}
+
+func (t *Table) changedRows(ctx context.Context, q ChangeQuery) iter.Seq2[arrow.RecordBatch, error] {
 	return func(yield func(arrow.RecordBatch, error) bool) {
 		reading := t.state.Readers.Begin(q.From - 1) // deleted rows are in the files of the version before
 		defer reading.End()

@@ -148,12 +148,13 @@ func AppendRowsWith[T any](ctx context.Context, t *Table, o AppendOptions, rows 
 		})
 		return committed, asRowError(err)
 	}
-	var committed Committed
-	err := withBatch(ctx, t, converting(rows), o.Actions, func(batch arrow.RecordBatch) (err error) {
-		committed, err = t.AppendWith(ctx, o, batch)
-		return err
+	return t.observeAppend(ctx, func(ctx context.Context) (result ChangeResult, err error) {
+		err = withBatch(ctx, t, converting(rows), o.Actions, func(batch arrow.RecordBatch) (err error) {
+			result, err = t.appendBatches(ctx, o, []arrow.RecordBatch{batch})
+			return err
+		})
+		return result, err
 	})
-	return committed, err
 }
 
 // UpsertRows is [Table.Upsert] for structs. The keys are names of columns. It replaces whole rows, so it fails if a
@@ -167,12 +168,13 @@ func UpsertRows[T any](ctx context.Context, t *Table, rows []T, keys ...string) 
 // UpsertRowsWith is [UpsertRows] with the options of [Table.UpsertWith]. With Partial, columns that T lacks keep their
 // values.
 func UpsertRowsWith[T any](ctx context.Context, t *Table, o UpsertOptions, rows []T) (ChangeResult, error) {
-	var result ChangeResult
-	err := withBatch(ctx, t, converting(rows), o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
-		result, err = t.UpsertWith(ctx, o, batch)
-		return err
+	return t.observeChange(ctx, opUpsert, func(ctx context.Context) (result ChangeResult, err error) {
+		err = withBatch(ctx, t, converting(rows), o.Options.Actions, func(batch arrow.RecordBatch) (err error) {
+			result, err = t.upsert(ctx, o, batch)
+			return err
+		})
+		return result, err
 	})
-	return result, err
 }
 
 // Set returns a function for [Table.Update] and [Tx.Update] that gives each row the values of a struct. Its fields are
@@ -241,21 +243,22 @@ func asRowError(err error) error {
 //
 //	for order, err := range deltaskip.ScanRows[Order](ctx, table, deltaskip.Where("id = ?", 7)) { … }
 func ScanRows[T any](ctx context.Context, t *Table, q Query) iter.Seq2[T, error] {
-	return records.Structs[T](func(yield func(arrow.RecordBatch, error) bool) {
-		if len(q.Columns) > 0 {
-			t.Scan(ctx, q)(yield)
-			return
-		}
-		// The names of the columns are spelled as in the version that is read.
-		scan.Batches(func() (*Reader, error) {
-			return t.reader(ctx, q, func(ctx context.Context, v scan.Version, q Query) (*Reader, error) {
-				version := live.Version{Protocol: v.Protocol, Metadata: v.Metadata}
-				s, _ := t.schemaOf(version)          // the scan reports its errors
-				q.Columns, _ = records.Columns[T](s) // Structs has checked T
-				return scan.Open(ctx, v, q)
-			})
-		})(yield)
+	open := func(ctx context.Context, v scan.Version, q Query) (*Reader, error) {
+		return scan.Open(ctx, v, withColumnsOf[T](t, live.Version{Protocol: v.Protocol, Metadata: v.Metadata}, q))
+	}
+	return observeLoop(ctx, t, opScan, oneRow, func(ctx context.Context) iter.Seq2[T, error] {
+		return records.Structs[T](t.batches(ctx, q, open))
 	})
+}
+
+// withColumnsOf gives a query the columns that T has fields for, unless it names some. The names are spelled as in the
+// version that is read.
+func withColumnsOf[T any](t *Table, v live.Version, q Query) Query {
+	if len(q.Columns) == 0 {
+		s, _ := t.schemaOf(v)                // the scan reports its errors
+		q.Columns, _ = records.Columns[T](s) // Structs checks T
+	}
+	return q
 }
 
 // Schema is like [Table.Schema], at the version that the transaction reads.
@@ -265,15 +268,13 @@ func (tx *Tx) Schema() (*arrow.Schema, error) { return tx.t.schemaOf(tx.tx.Versi
 //
 //	for account, err := range deltaskip.ScanRowsIn[Account](ctx, tx, deltaskip.Where("id = ?", 7)) { … }
 func ScanRowsIn[T any](ctx context.Context, tx *Tx, q Query) iter.Seq2[T, error] {
-	if len(q.Columns) == 0 {
-		q = tx.tx.QueryFor(ctx, func(v live.Version) Query {
-			named := q
-			s, _ := tx.t.schemaOf(v)                 // the scan reports its errors
-			named.Columns, _ = records.Columns[T](s) // Structs checks T
-			return named
-		})
+	query := func(v live.Version) Query { return withColumnsOf[T](tx.t, v, q) }
+	read := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] {
+		return tx.tx.Scan(ctx, tx.tx.QueryFor(ctx, query))
 	}
-	return records.Structs[T](tx.Scan(ctx, q))
+	return observeLoop(ctx, tx.t, opScan, oneRow, func(ctx context.Context) iter.Seq2[T, error] {
+		return records.Structs[T](tx.t.labelLoop(ctx, read))
+	})
 }
 
 // AppendRowsIn is [AppendRows] within a transaction.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/change"
 )
@@ -38,12 +39,17 @@ func (t *Table) Transact(ctx context.Context, f func(*Tx) error) (ChangeResult, 
 // batch among o.Actions, the error matches [ErrAlreadyCommitted], even if f fails. Other errors are those of
 // [Table.DeleteWith]. The counts of deleted, replaced, inserted and updated rows in the result are the sums over all
 // writes. RowsCopied and the counts of changed files are those of the commit.
-func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (_ ChangeResult, err error) {
-	ctx, explain := t.track(ctx)
-	defer explain(&err)
-	defer t.enter().Leave(ctx)
-	defer t.beginCall().End()
-	return t.changes.Transact(ctx, o, func(tx *change.Tx) error { return f(&Tx{t: t, tx: tx, o: o}) })
+func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) error) (ChangeResult, error) {
+	return t.observeChange(ctx, opTransaction, func(ctx context.Context) (_ ChangeResult, err error) {
+		ctx, explain := t.track(ctx)
+		defer explain(&err)
+		defer t.enter().Leave(ctx)
+		defer t.beginCall().End()
+		return t.changes.Transact(ctx, o, func(tx *change.Tx) error {
+			defer labels.Resume(ctx) // each call on the Tx leaves the labels of its own context
+			return f(&Tx{t: t, tx: tx, o: o})
+		})
+	})
 }
 
 // A Tx reads one version of a table, together with its own earlier writes. Nobody else sees these before the commit.
@@ -63,17 +69,23 @@ func (tx *Tx) Version() int64 { return tx.tx.Version().Number }
 // Scan is like [Table.Scan]. The loop doesn't see writes that are made after it began. All rows of the query count as
 // read, even if it has a Limit, or the loop ends early.
 func (tx *Tx) Scan(ctx context.Context, q Query) iter.Seq2[arrow.RecordBatch, error] {
-	return tx.tx.Scan(ctx, q)
+	read := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] { return tx.tx.Scan(ctx, q) }
+	open := func(ctx context.Context) iter.Seq2[arrow.RecordBatch, error] { return tx.t.labelLoop(ctx, read) }
+	return observeLoop(ctx, tx.t, opScan, arrow.RecordBatch.NumRows, open)
 }
 
 // Count is like [Table.Count].
-func (tx *Tx) Count(ctx context.Context, q Query) (int64, error) { return tx.tx.Count(ctx, q) }
+func (tx *Tx) Count(ctx context.Context, q Query) (int64, error) {
+	return tx.t.observeCount(ctx, func(ctx context.Context) (int64, error) { return tx.tx.Count(ctx, q) })
+}
 
 // Append is like [Table.Append].
 func (tx *Tx) Append(ctx context.Context, batches ...arrow.RecordBatch) error {
 	if err := checkBatches(batches); err != nil {
 		return err
 	}
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Append(ctx, batches)
 }
 
@@ -85,16 +97,22 @@ func (tx *Tx) Upsert(ctx context.Context, batch arrow.RecordBatch, keys ...strin
 
 // UpsertWith is like [Table.UpsertWith].
 func (tx *Tx) UpsertWith(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Upsert(ctx, o, batch)
 }
 
 // DeleteKeys is like [Table.DeleteKeys].
 func (tx *Tx) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.DeleteKeys(ctx, keys)
 }
 
 // Delete is like [Table.Delete]. Each ? in the predicate stands for the next of args.
 func (tx *Tx) Delete(ctx context.Context, where string, args ...any) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Delete(ctx, where, args)
 }
 
@@ -102,11 +120,15 @@ func (tx *Tx) Delete(ctx context.Context, where string, args ...any) (ChangeResu
 func (tx *Tx) Update(
 	ctx context.Context, where string, set func(arrow.RecordBatch) (arrow.RecordBatch, error), args ...any,
 ) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Update(ctx, where, change.ByFunction(set), args)
 }
 
 // UpdateExpr is like [Table.UpdateExpr]. Each ? in the predicate stands for the next of args.
 func (tx *Tx) UpdateExpr(ctx context.Context, where string, set Assignments, args ...any) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Update(ctx, where, assign.New(set.SQL, set.Args), args)
 }
 
@@ -122,5 +144,7 @@ func (tx *Tx) UpdateExpr(ctx context.Context, where string, set Assignments, arg
 func (tx *Tx) Overwrite(
 	ctx context.Context, o OverwriteOptions, batches iter.Seq2[arrow.RecordBatch, error],
 ) (ChangeResult, error) {
+	ctx, end := tx.t.label(ctx, labels.Change)
+	defer end()
 	return tx.tx.Overwrite(ctx, o, batches)
 }

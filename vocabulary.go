@@ -88,8 +88,13 @@ const (
 	VersionGone = conflict.VersionGone // a clean-up deleted the evidence: look for its rows in the table
 )
 
-// Counters count commits, races and conflicts. Set them as [Options].Commit.Observer. [conflict.Counters] has more.
+// Counters count commits, conflicts and work on rows. Set them as [Options].Commit.Observer. [conflict.Counters] has
+// more.
 //
 //	Commits, Attempts, Conflicts, Failed, Unknown   atomic.Int64
 //	FilesConsidered, SkippedByStats, SkippedByRows  atomic.Int64
+//	Queries, QueriesFailed, QueryRows, QueryBytes   atomic.Int64
+//	Changes, ChangesFailed                          atomic.Int64
+//	RowsInserted, RowsUpdated, RowsDeleted          atomic.Int64
+//	Compactions, CompactionsFailed                  atomic.Int64
 type Counters = conflict.Counters

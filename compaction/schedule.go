@@ -25,7 +25,8 @@ import (
 // rows by that. It doesn't need the property delta.autoOptimize.autoCompact.
 //
 // Compactions go through the program's own committer, so they lose no races to its transactions, and find new files in
-// its cache. That committer's open transactions with ByRows follow their rows to the new files.
+// its cache. That committer's open transactions with ByRows follow their rows to the new files. Its observer gets
+// the events [conflict.Compacted].
 //
 // Set the fields before the first call. A Schedule is safe for concurrent use.
 type Schedule struct {
@@ -91,6 +92,8 @@ func (e engine) BeginListing(
 func (e engine) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
 	return e.committer.Commit(ctx, txn)
 }
+
+func (e engine) Notify(ctx context.Context, event conflict.Event) { e.committer.Notify(ctx, event) }
 
 func (e engine) Log() *deltalog.Log { return e.committer.Log() }
 

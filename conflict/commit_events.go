@@ -145,6 +145,23 @@ type Counters struct {
 	// ThrottleNanos is the part spent waiting because checkpoints can't keep up.
 	ThrottleNanos atomic.Int64
 
+	// The calls that read rows, those among them that failed, and their time. [Queried] explains the figures.
+	Queries, QueriesFailed, QueryNanos atomic.Int64
+	QueryFiles, QueryRows, QueryBytes  atomic.Int64
+
+	// The same for the calls that write rows: see [Changed]. ChangeFilesRemoved includes the rewritten files.
+	Changes, ChangesFailed, ChangeNanos    atomic.Int64
+	RowsInserted, RowsUpdated, RowsDeleted atomic.Int64
+	ChangeFilesSearched, ChangeFilesMarked atomic.Int64
+	ChangeFilesAdded, ChangeFilesRemoved   atomic.Int64
+	ChangeBytesAdded, ChangeBytesRemoved   atomic.Int64
+
+	// The same for compactions: see [Compacted].
+	Compactions, CompactionsFailed, CompactionNanos atomic.Int64
+	CompactionRows                                  atomic.Int64
+	CompactionFilesAdded, CompactionFilesRemoved    atomic.Int64
+	CompactionBytesAdded, CompactionBytesRemoved    atomic.Int64
+
 	// QueueLength is how many calls wait now: see [QueueChanged]. Unlike the other fields, it also falls.
 	QueueLength atomic.Int64
 
@@ -221,6 +238,53 @@ func (c *Counters) Observe(_ context.Context, e Event) {
 		default:
 			c.Failed.Add(1)
 		}
+	case Queried:
+		c.countQuery(e)
+	case Changed:
+		c.countChange(e)
+	case Compacted:
+		c.countCompaction(e)
+	}
+}
+
+func (c *Counters) countQuery(e Queried) {
+	c.Queries.Add(1)
+	c.QueryNanos.Add(int64(e.Duration))
+	c.QueryFiles.Add(e.Files)
+	c.QueryRows.Add(e.Rows)
+	c.QueryBytes.Add(e.Bytes)
+	if e.Failure != "" {
+		c.QueriesFailed.Add(1)
+	}
+}
+
+func (c *Counters) countChange(e Changed) {
+	c.Changes.Add(1)
+	c.ChangeNanos.Add(int64(e.Duration))
+	c.RowsInserted.Add(e.RowsInserted)
+	c.RowsUpdated.Add(e.RowsUpdated)
+	c.RowsDeleted.Add(e.RowsDeleted)
+	c.ChangeFilesSearched.Add(int64(e.FilesSearched))
+	c.ChangeFilesMarked.Add(int64(e.FilesMarked))
+	c.ChangeFilesAdded.Add(int64(e.FilesAdded))
+	c.ChangeFilesRemoved.Add(int64(e.FilesRemoved + e.FilesRewritten))
+	c.ChangeBytesAdded.Add(e.BytesAdded)
+	c.ChangeBytesRemoved.Add(e.BytesRemoved)
+	if e.Failure != "" {
+		c.ChangesFailed.Add(1)
+	}
+}
+
+func (c *Counters) countCompaction(e Compacted) {
+	c.Compactions.Add(1)
+	c.CompactionNanos.Add(int64(e.Duration))
+	c.CompactionRows.Add(e.Rows)
+	c.CompactionFilesAdded.Add(int64(e.FilesAdded))
+	c.CompactionFilesRemoved.Add(int64(e.FilesRemoved))
+	c.CompactionBytesAdded.Add(e.BytesAdded)
+	c.CompactionBytesRemoved.Add(e.BytesRemoved)
+	if e.Failure != "" {
+		c.CompactionsFailed.Add(1)
 	}
 }
 
@@ -242,6 +306,9 @@ func (c *Counters) String() string {
 func (c *Counters) requestCounts() hedge.Counts {
 	return hedge.Counts{Requests: &c.Requests, Repeats: &c.Repeats, Timeouts: &c.Timeouts}
 }
+
+// Notify passes an event to the committer's observer, if it has one. Tables and compactions report their work with it.
+func (g *GroupCommitter) Notify(ctx context.Context, e Event) { g.c.checker.observe(ctx, e) }
 
 // alert passes an event to the observer. Without one it logs the event, because no call returns it.
 func (c *Checker) alert(ctx context.Context, e Event) {
@@ -316,6 +383,20 @@ func (l logger) Observe(ctx context.Context, e Event) {
 			return
 		}
 		l.log(ctx, slog.LevelInfo, "committed", append(attrs, "version", e.Version)...)
+	case Queried:
+		l.log(ctx, slog.LevelDebug, "queried", "operation", e.Operation, "rows", e.Rows, "files", e.Files,
+			"bytes", e.Bytes, "shared", e.Shared, "stopped", e.Stopped, "duration", e.Duration, "failure", e.Failure)
+	case Changed:
+		l.log(ctx, slog.LevelDebug, "changed", "operation", e.Operation, "version", e.Version,
+			"rowsInserted", e.RowsInserted, "rowsUpdated", e.RowsUpdated, "rowsDeleted", e.RowsDeleted,
+			"filesSearched", e.FilesSearched, "filesAdded", e.FilesAdded, "filesRemoved", e.FilesRemoved,
+			"filesRewritten", e.FilesRewritten, "filesMarked", e.FilesMarked,
+			"bytesAdded", e.BytesAdded, "bytesRemoved", e.BytesRemoved,
+			"shared", e.Shared, "attempts", e.Attempts, "duration", e.Duration, "failure", e.Failure)
+	case Compacted:
+		l.log(ctx, slog.LevelDebug, "compacted", "automatic", e.Automatic, "version", e.Version, "commits", e.Commits,
+			"rows", e.Rows, "filesAdded", e.FilesAdded, "filesRemoved", e.FilesRemoved,
+			"bytesAdded", e.BytesAdded, "bytesRemoved", e.BytesRemoved, "duration", e.Duration, "failure", e.Failure)
 	}
 }
 

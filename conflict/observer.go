@@ -10,9 +10,9 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// An Observer receives events about checks and commits. Observe is called by many goroutines at once and must not
-// block. Events about the check against a winner are delivered when that check is over. A panic of Observe is
-// logged, and changes no result.
+// An Observer receives events about checks and commits, and about the queries, changes and compactions of a table.
+// Observe is called by many goroutines at once and must not block. Events about the check against a winner are
+// delivered when that check is over. A panic of Observe is logged, and changes no result.
 //
 // The context of an event about a transaction has the values of the call that commits it, such as its span. If several
 // calls became one transaction, these are the first call's. Events about a group of transactions, or about work in the

@@ -112,8 +112,8 @@ type Result struct {
 	Committed conflict.Committed // details of the commit; zero if there was none
 
 	// Shared is the number of other calls that have the same version. Position is how many of them took
-	// effect before this one. RowsCopied and the counts of files and attempts are those of all these calls together.
-	// A transaction counts only its own attempts.
+	// effect before this one. RowsCopied and the counts of files, bytes and attempts are those of all these calls
+	// together. A transaction counts only its own attempts.
 	Shared, Position int
 
 	RowsDeleted  int64 // rows that were deleted, including those that were replaced
@@ -128,6 +128,9 @@ type Result struct {
 	FilesMarked    int // by deletion vectors
 	FilesRewritten int
 	FilesAdded     int // with rows that were replaced, inserted or copied
+
+	BytesAdded   int64 // the size of the added files
+	BytesRemoved int64 // the size of the removed and the rewritten files
 
 	// Attempts is 1 if there was no conflict. Conflicts has the reason for each other attempt.
 	Attempts  int

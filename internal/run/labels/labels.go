@@ -24,6 +24,8 @@ const (
 	Checkpoint = "checkpoint"
 	Cleanup    = "cleanup"
 	Compact    = "compact"
+	Scan       = "scan"
+	Change     = "change"
 )
 
 // Begin labels the calling goroutine, and the goroutines that it starts. Pass the returned context on, so that an inner
@@ -37,6 +39,9 @@ func Begin(ctx context.Context, phase, given string, m *action.Metadata) (_ cont
 	pprof.SetGoroutineLabels(labelled)
 	return labelled, func() { pprof.SetGoroutineLabels(ctx) }
 }
+
+// Resume gives the calling goroutine the labels of a phase again, after the program's code has run within it.
+func Resume(labelled context.Context) { pprof.SetGoroutineLabels(labelled) }
 
 // WithName returns a context that names the table for later phases. An empty name changes nothing.
 func WithName(ctx context.Context, name string) context.Context {

@@ -16,6 +16,7 @@ import (
 // actions returns the actions that carry out what was written, and counts the new files and rows.
 func (x *execution) actions(files []File) (actions []action.Action) {
 	var added []*action.Add
+	var addedBytes, removedBytes int64
 	inserted := x.work.loaded.rows + x.inserted.rows + x.rest.rows
 	for _, f := range files {
 		e := x.edits[f.Key()]
@@ -24,15 +25,19 @@ func (x *execution) actions(files []File) (actions []action.Action) {
 			actions = append(actions, remove, add)
 		} else if e.outcome != fileUntouched {
 			actions = append(actions, f.Remove())
+			removedBytes += f.Size
 		}
 		added, inserted = append(added, e.copies...), inserted+int64(len(e.placed))
 	}
 	added = slices.Concat(added, x.replacementFiles(files), x.insertedFiles())
 	for _, a := range added {
 		actions = append(actions, a)
+		addedBytes += a.Size
 	}
 	actions = append(actions, cdcActions(x.changeData)...)
 	x.result.FilesAdded, x.result.RowsInserted = len(added), inserted
+	x.result.BytesAdded = addedBytes
+	x.result.BytesRemoved = removedBytes
 	return actions
 }
 

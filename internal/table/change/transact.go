@@ -83,8 +83,12 @@ func (s *Sandbox) fileActions() (actions []action.Action) {
 			actions, r.FilesMarked = append(actions, add), r.FilesMarked+1
 		case add != nil:
 			actions, r.FilesAdded = append(actions, add), r.FilesAdded+1
+			r.BytesAdded += add.Size
 		case s.removed[f] != nil:
 			r.FilesRemoved++
+			if size := s.removed[f].Size; size != nil {
+				r.BytesRemoved += *size
+			}
 		}
 	}
 	r.FilesRemoved -= r.FilesRewritten

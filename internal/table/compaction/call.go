@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/table/live"
@@ -14,11 +15,21 @@ import (
 // Run merges small files. Its result also tells what was committed before an error. If it has to leave out a file or a
 // partition, it merges the rest, and then returns the reason.
 func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
+	began := time.Now()
 	c := newCalled(t)
+	result, err := c.runCalled(ctx, o)
+	if !o.DryRun {
+		c.notify(ctx, began, result, err)
+	}
+	return result, err
+}
+
+// runCalled does the work of [Run].
+func (c *compactor) runCalled(ctx context.Context, o Options) (Result, error) {
 	c.fixedMemory = o.MemoryBytes != 0
 	defer func() { c.censusLease.Release() }()
 	if !o.DryRun {
-		place, err := t.AwaitPlace(ctx, budget.Job{Manual: true})
+		place, err := c.table.AwaitPlace(ctx, budget.Job{Manual: true})
 		if err != nil {
 			return Result{Version: -1}, fmt.Errorf("compacting the table: %w", err)
 		}
@@ -33,7 +44,7 @@ func Run(ctx context.Context, t *live.Table, o Options) (Result, error) {
 		return err
 	})
 	if c.findings.badOrder != nil {
-		t.Report(c.findings.badOrder)
+		c.table.Report(c.findings.badOrder)
 	}
 	return result, cmp.Or(err, c.excluded.takeReport())
 }

@@ -87,6 +87,22 @@ func TestACompactionCommitsNoFileThatAVacuumHasChosen(t *testing.T) {
 	}
 }
 
+func TestEachRouteReportsItsCompaction(t *testing.T) {
+	for name, route := range routes {
+		t.Run(name, func(t *testing.T) {
+			store := &storetest.Mem{}
+			appendMany(t, store, definition.Options{}, 20)
+			var counters conflict.Counters
+			if err := route(t, store, &counters)(); err != nil {
+				t.Fatal(err)
+			}
+			if counters.Compactions.Load() != 1 || counters.CompactionFilesRemoved.Load() != 20 {
+				t.Errorf("want one compaction of 20 files: %s", &counters)
+			}
+		})
+	}
+}
+
 // startVacuum logs the start of a VACUUM that keeps nothing. Some appends follow.
 func startVacuum(t *testing.T, table *deltaskip.Table, appends int) {
 	const start = `{"commitInfo":{"operation":"VACUUM START","operationParameters":{"specifiedRetentionMillis":"0"}}}`

@@ -19,6 +19,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/budget"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/ordered"
+	"github.com/deltaskip/deltaskip/internal/table/scan"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/rows"
 )
@@ -92,6 +93,9 @@ func (t Table) read(ctx context.Context, q Query, b bounds, emit func(arrow.Reco
 	for p, err := range ordered.Map(ctx, filesAhead, reserved, t.open, (*openPart).close) {
 		if err != nil {
 			return err
+		}
+		if p.file != nil {
+			scan.MeterOf(ctx).Add(scan.Stats{Files: scan.Tally{Kept: 1}, Bytes: p.file.Size})
 		}
 		if more, err := p.drain(ctx, lend); !more {
 			return err

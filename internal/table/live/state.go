@@ -217,7 +217,7 @@ func (s *State) Report(err error) { s.reporter.report(err) }
 // ObserveConflict tells the program's observer of a conflict that was found without the committer. from is the first
 // version that the loser had not seen.
 func (s *State) ObserveConflict(ctx context.Context, txnID string, from int64, c *conflict.Conflict) {
-	s.observe(ctx, conflict.Checked{
+	s.Notify(ctx, conflict.Checked{
 		TxnID: txnID, From: from, To: c.Winner.Version, Outcome: conflict.Conflicting, Conflict: c,
 	})
 }
@@ -233,24 +233,12 @@ func (s *State) NamePendingWinner(c *conflict.Conflict, operation string) {
 // observeScan reports a scan. Without an observer, it warns once if a shared limit is too small: the cause may be
 // another table, so nothing else would point the operator to it.
 func (s *State) observeScan(ctx context.Context, r fileindex.ScanReport) {
-	s.observe(ctx, conflict.Scanned(r))
+	s.Notify(ctx, conflict.Scanned(r))
 	unobserved := s.o.Commit.Observer == nil && s.o.Commit.SharedLimit != nil
 	lacksMemory := r.Reason == fileindex.ReasonMemory && s.memory.Files.Limit() > 0
 	if unobserved && lacksMemory && !s.warnedOfScan.Swap(true) {
 		s.warn(conflict.Scanned(r).String() + " (--cache-mib in the Kafka sink)")
 	}
-}
-
-// observe passes an event to the program's observer, if there is one.
-func (s *State) observe(ctx context.Context, e conflict.Event) {
-	o := s.o.Commit.Observer
-	if o == nil {
-		return
-	}
-	s.Report(host.Guard(func() error {
-		o.Observe(labels.WithName(host.ForEvent(ctx), s.reporter.table.Name()), e)
-		return nil
-	}))
 }
 
 // Now returns the time by the committer's clock.

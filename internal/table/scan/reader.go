@@ -58,6 +58,14 @@ type Reader struct {
 	rows  int64 // returned so far
 	ended bool
 	err   error
+	atEnd []func(Outcome)
+}
+
+// An Outcome tells how a query has ended.
+type Outcome struct {
+	Rows    int64 // that the caller got
+	Stopped bool  // the caller has left before the end
+	Err     error
 }
 
 var _ array.RecordReader = (*Reader)(nil)
@@ -98,7 +106,7 @@ func (r *Reader) Next() bool {
 		return false
 	}
 	if r.batch, r.err = r.run.next(); r.batch == nil {
-		r.end()
+		r.end(Outcome{Rows: r.rows, Err: r.err})
 		return false
 	}
 	r.rows += r.batch.NumRows()
@@ -106,7 +114,7 @@ func (r *Reader) Next() bool {
 		whole := r.batch
 		defer whole.Release()
 		r.batch = whole.NewSlice(0, whole.NumRows()-(r.rows-limit))
-		r.end()
+		r.end(Outcome{Rows: limit})
 	}
 	return true
 }
@@ -129,7 +137,7 @@ func (r *Reader) Retain() { r.refs.Add(1) }
 func (r *Reader) Release() {
 	if r.refs.Add(-1) == 0 {
 		r.drop()
-		r.end()
+		r.end(Outcome{Rows: r.rows, Stopped: true})
 	}
 }
 
@@ -140,16 +148,21 @@ func (r *Reader) drop() {
 	}
 }
 
-func (r *Reader) end() {
+// end stops the scan, unless it has ended before. Only then are its statistics complete.
+func (r *Reader) end(o Outcome) {
+	if r.ended {
+		return
+	}
 	r.ended = true
 	r.run.stop()
-	if r.run.atEnd != nil {
-		r.run.atEnd()
+	MeterOf(r.run.caller).Add(r.Stats())
+	for _, f := range r.atEnd {
+		f(o)
 	}
 }
 
-// AtEnd makes a reader call a function, maybe several times, when it needs no more files.
-func AtEnd(r *Reader, f func()) { r.run.atEnd = f }
+// AtEnd adds a function that a reader calls once, when it needs no more files.
+func AtEnd(r *Reader, f func(Outcome)) { r.atEnd = append(r.atEnd, f) }
 
 // Batches iterates over the batches of the reader that open returns, and releases it. A batch is valid only until the
 // next iteration; call Retain to keep it. Iteration stops at the first error.

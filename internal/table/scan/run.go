@@ -45,8 +45,6 @@ type execution struct {
 	decoders *semaphore.Weighted    // of the row groups that have reserved the memory for that
 	memory   *budget.Series         // is paused while lent has an element
 
-	atEnd func() // see AtEnd; may be nil
-
 	mu    sync.Mutex
 	stats Stats
 }

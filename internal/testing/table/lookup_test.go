@@ -510,6 +510,17 @@ func BenchmarkLookup(b *testing.B) {
 	}
 }
 
+// BenchmarkSmallUpsert replaces one row again and again.
+func BenchmarkSmallUpsert(b *testing.B) {
+	table := openQuiet(b, ledger(b), deltaskip.Options{})
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := deltaskip.UpsertRows(b.Context(), table, []ledgerRow{{ID: ledgerKey(7)}}, "id"); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 func TestALookupReadsOnlyItsVectorOfAFileThatTheCacheCannotHold(t *testing.T) {
 	stored := ledger(t)
 	if result, err := openQuiet(t, stored, deltaskip.Options{}).Delete(t.Context(), "balance % 3 = 1"); err != nil {
