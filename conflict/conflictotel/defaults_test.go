@@ -49,6 +49,7 @@ func TestBucketsTellDurationsApart(t *testing.T) {
 			conflict.Checked{Duration: d}, conflict.Attempted{Duration: d}, conflict.Offered{Duration: d},
 			conflict.Scanned{Duration: d}, conflict.Waited{Duration: d},
 			conflict.Finished{Duration: d, Queued: d, Throttled: d},
+			conflict.Queried{Duration: d}, conflict.Changed{Duration: d}, conflict.Compacted{Duration: d},
 		} {
 			o.Observe(t.Context(), e)
 		}
@@ -64,8 +65,8 @@ func TestBucketsTellDurationsApart(t *testing.T) {
 			t.Errorf("%s has the counts %v", m.Name, counts)
 		}
 	}
-	if histograms != 8 {
-		t.Errorf("%d histograms of seconds, want 8", histograms)
+	if histograms != 11 {
+		t.Errorf("%d histograms of seconds, want 11", histograms)
 	}
 }
 

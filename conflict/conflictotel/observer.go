@@ -37,6 +37,7 @@ type Observer struct {
 	queueWait, throttleWait                 metric.Float64Histogram
 	queueLength                             metric.Int64UpDownCounter
 	scanTime                                metric.Float64Histogram
+	queries, changes, compactions           rowInstruments
 
 	table string // empty unless ForTable has made the observer
 }
@@ -93,6 +94,15 @@ func New(provider metric.MeterProvider) (*Observer, error) {
 	histogram(&o.commitTime, "deltaskip.commit.duration", "Duration of commits, including waits.")
 	histogram(&o.queueWait, "deltaskip.commit.queue.wait", "Waits behind other transactions of the process.")
 	histogram(&o.throttleWait, "deltaskip.commit.throttle.wait", "Waits because checkpoints can't keep up.")
+	instruments := func(to *rowInstruments, prefix, of string) {
+		histogram(&to.duration, prefix+".duration", "Duration of "+of+", by operation and outcome.")
+		counter(&to.files, prefix+".files", "{file}", "Data files of "+of+", by operation and action.")
+		counter(&to.rows, prefix+".rows", "{row}", "Rows of "+of+", by operation and action.")
+		counter(&to.bytes, prefix+".bytes", "By", "Stored bytes of "+of+", by operation and action.")
+	}
+	instruments(&o.queries, "deltaskip.query", "queries")
+	instruments(&o.changes, "deltaskip.change", "changes")
+	instruments(&o.compactions, "deltaskip.compaction", "compactions")
 	var err error
 	o.queueLength, err = meter.Int64UpDownCounter("deltaskip.commit.queue.length", metric.WithUnit("{transaction}"),
 		metric.WithDescription("Transactions that wait in the queues of group committers."))
@@ -207,6 +217,12 @@ func (o *Observer) Observe(ctx context.Context, e conflict.Event) {
 		span.AddEvent("deltaskip.finished", trace.WithAttributes(
 			attribute.String("txnId", e.TxnID), attribute.String("outcome", outcomeOf(e.Err)),
 			attribute.Int64("version", e.Version), attribute.Int("attempts", e.Attempts)))
+	case conflict.Queried:
+		o.record(ctx, span, o.queries, workOfQuery(e))
+	case conflict.Changed:
+		o.record(ctx, span, o.changes, workOfChange(e))
+	case conflict.Compacted:
+		o.record(ctx, span, o.compactions, workOfCompaction(e))
 	}
 }
 
