@@ -31,6 +31,8 @@ type compactJSON struct {
 	BytesAdded   int64 `json:"bytesAdded"`
 	Rows         int64 `json:"rows"`
 	FilesLeft    int   `json:"filesLeft"` // because other writers changed them
+
+	Seconds float64 `json:"seconds"` // of the compaction, without its dry run
 	base.UpkeepJSON
 }
 
@@ -147,6 +149,7 @@ func (a *app) compact(cmd *cobra.Command, name string, w base.Writing, o live.Co
 	out.BytesAdded = done.BytesAdded
 	out.Rows = done.Rows
 	out.FilesLeft = done.FilesLeft
+	out.Seconds = t.CompactionSeconds()
 	merged := base.Count(done.FilesRemoved, "file was", "files were")
 	if done.Commits > 0 {
 		a.Changed = fmt.Sprintf("%s merged, up to version %d; no row has changed", merged, done.Version)

@@ -37,6 +37,7 @@ func (a *App) chooseFormat(cmd *cobra.Command) error {
 	switch {
 	case rows && a.Format == "json":
 		a.Format = "jsonl"
+		a.asJSON = true
 	case rows && a.Format == "text":
 		a.Format = "table"
 	case rows && !slices.Contains(RowFormats, a.Format):

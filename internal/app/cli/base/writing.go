@@ -130,10 +130,11 @@ func (a *App) Warn(err error) {
 // A Writable is a table that is open for work on its rows.
 type Writable struct {
 	*live.Table
-	Name   string // as on the command line
-	Log    *deltalog.Log
-	Source rows.Source // of its data files
-	store  Store
+	Name    string // as on the command line
+	Log     *deltalog.Log
+	Source  rows.Source // of its data files
+	store   Store
+	figures *figures
 }
 
 // Close waits for work in the background, and closes the table.
@@ -213,10 +214,11 @@ func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writabl
 		MaxMemoryBytes: a.Limits.MaxMemoryBytes,
 	}
 	o.Commit.SkipProbe = w.DryRun
-	o.Commit.Observer = &commitNotices{app: a}
+	figures := &figures{}
+	o.Commit.Observer = conflict.Observers(&commitNotices{app: a}, figures)
 	table, err := live.Open(ctx, store, o)
 	if err != nil {
 		return nil, errors.Join(Explain(name, err), store.Close())
 	}
-	return &Writable{Table: table, Name: name, Log: log, Source: source, store: store}, nil
+	return &Writable{Table: table, Name: name, Log: log, Source: source, store: store, figures: figures}, nil
 }

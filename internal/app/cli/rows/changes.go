@@ -113,6 +113,7 @@ func (a *app) changes(ctx context.Context, name string, f *changesFlags) (err er
 			}
 		})
 	}
+	a.NoteQuery(t)
 	beyondLog := q.From > t.Head().Version+1
 	if bad, ok := errors.AsType[*live.ChangesError](err); ok && !beyondLog {
 		if later, ok := startAfter(ctx, t.Table, bad); ok {

@@ -27,6 +27,8 @@ type deleteJSON struct {
 	FilesMarked    int   `json:"filesMarked"`    // by deletion vectors
 	FilesRewritten int   `json:"filesRewritten"` // without the rows
 	Attempts       int   `json:"attempts"`       // more than 1 if other writers changed the same rows
+	// Work is nil in a dry run, and if the command has found nothing to do beforehand.
+	Work *base.ChangeJSON `json:"work,omitempty"`
 	base.UndoJSON
 	base.UpkeepJSON
 
@@ -221,6 +223,7 @@ func (a *app) runDelete(ctx context.Context, t *base.Writable, work change.Work,
 		Version: done.Version, RowsDeleted: done.RowsDeleted, FilesRemoved: done.FilesRemoved,
 		FilesMarked:    done.FilesMarked,
 		FilesRewritten: done.FilesRewritten, Attempts: done.Attempts,
+		Work: t.LastChange(),
 	}
 	if done.RowsDeleted == 0 {
 		return out, nil

@@ -348,12 +348,15 @@ type loadJSON struct {
 	RowsInserted int64    `json:"rowsInserted"`
 	RowsUpdated  int64    `json:"rowsUpdated"`
 	RowsDeleted  int64    `json:"rowsDeleted"`
+	// Work is nil in a dry run, and if the command has found nothing to do beforehand.
+	Work *base.ChangeJSON `json:"work,omitempty"`
 	base.UndoJSON
 	base.UpkeepJSON
 }
 
-// committed notes the version of the command, and does the upkeep. c is zero if nothing was committed.
+// committed notes the version and the figures of the command, and does the upkeep. c is zero if nothing was committed.
 func (l *load) committed(ctx context.Context, c live.Committed) {
+	l.out.Work = l.table.LastChange()
 	if c.TxnID == "" {
 		return
 	}

@@ -75,6 +75,7 @@ func (a *app) read(ctx context.Context, name string, f *readFlags) error {
 	if f.limit.Rows == 0 {
 		q.Where = "false"
 	}
+	defer a.NoteQuery(t) // after the reader's release, which ends a scan that has stopped early
 	if f.count {
 		n, err := t.Count(ctx, q)
 		if err == nil {

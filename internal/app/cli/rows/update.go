@@ -29,6 +29,8 @@ type updateJSON struct {
 	// Version has the change. In a dry run, or if no row matched, it is the one that was searched.
 	Version     int64 `json:"version"`
 	RowsUpdated int64 `json:"rowsUpdated"`
+	// Work is nil in a dry run, and if the command has found nothing to do beforehand.
+	Work *base.ChangeJSON `json:"work,omitempty"`
 	base.UndoJSON
 	base.UpkeepJSON
 }
@@ -128,6 +130,9 @@ func (a *app) update(ctx context.Context, name string, f updateFlags) (err error
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	out := &updateJSON{DryRun: f.DryRun, Predicate: u.where, Version: done.Version, RowsUpdated: done.RowsReplaced}
+	if !f.DryRun {
+		out.Work = u.table.LastChange()
+	}
 	if out.RowsUpdated > 0 && !f.DryRun {
 		a.Changed = fmt.Sprintf("the rows are updated, as version %d", done.Version)
 		out.UpkeepJSON = a.Upkeep(ctx, u.table, done.Version, done.Version)
