@@ -11,12 +11,6 @@ import (
 // pickedShare limits picking: if more than 1/pickedShare of the rows are wanted, decoding whole pages is faster.
 const pickedShare = 16
 
-// These replace cursorRun for a seeker, whose runs include the entries that it drops.
-const (
-	wantedRun = 4 << 10
-	pickedRun = 32 // the neighbors of picked rows are rarely wanted
-)
-
 // A seeker reads the leaves of a plan in some rows of a row group, in ascending order. Each column decodes the wanted
 // rows of a run at once, when the first of them is asked for. So rows that the caller leaves out cost no page.
 type seeker struct {
@@ -72,10 +66,8 @@ func (s *seeker) open(file *parquetFile, chunks []leaf.Chunk, rows []int64, pick
 			continue
 		}
 		c.open(file, chunks[i], o)
-		c.run = wantedRun
 		if picks {
 			c.col.Sparse()
-			c.run = pickedRun
 		}
 	}
 	return nil

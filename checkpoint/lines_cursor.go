@@ -12,7 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 )
 
-// cursorRun is how many entries a cursor usually reads at once.
+// cursorRun is how many entries a cursor reads at once, unless it wants only some rows.
 const cursorRun = 1 << 10
 
 // A cursor reads a leaf column of one row group entry by entry.
@@ -23,7 +23,6 @@ type cursor struct {
 	col   *leaf.Column
 	e     leaf.Entries
 	i, v  int // position in e: entries, values
-	run   int // how many entries are read at once
 
 	// The cursor of a [seeker] loads only the entries of the wanted rows.
 	wanted []int64 // nil if it loads all
@@ -35,15 +34,13 @@ type cursor struct {
 func (c *cursor) open(p *parquetFile, chunk leaf.Chunk, o Options) {
 	c.p = p
 	c.chunk = chunk
-	c.run = cursorRun
-	c.col = p.Column(chunk, o.Allocator)
+	c.col = p.Column(chunk, leaf.Views, o.Allocator)
 }
 
 // pick is like open, but copies the wanted rows at once. If the chunk doesn't allow that, c.col stays nil.
 func (c *cursor) pick(p *parquetFile, chunk leaf.Chunk, o Options) (err error) {
 	c.p = p
 	c.chunk = chunk
-	c.run = cursorRun
 	if c.col, err = p.Pick(&c.chunk, c.wanted, o.Allocator); c.col != nil {
 		c.picked = true
 		c.chunk.Entries = int64(len(c.wanted))
@@ -95,12 +92,12 @@ func (c *cursor) load() (err error) {
 	case c.atEnd():
 		return c.fail(corrupt("it ends before other columns do"))
 	case c.wanted == nil:
-		err = c.col.Lend(&c.e, c.run)
+		err = c.col.Read(&c.e, leaf.Selection{Entries: cursorRun})
 	case c.picked:
-		err = c.col.Lend(&c.e, c.run)
+		err = c.col.Read(&c.e, leaf.Selection{Entries: cursorRun})
 		c.e.Rows = c.wanted[first:c.col.Done()]
 	default:
-		err = c.col.LendRows(&c.e, c.run, c.wanted)
+		err = c.col.Read(&c.e, leaf.Selection{Rows: c.wanted})
 	}
 	c.i, c.v = 0, 0
 	return c.fail(err)
@@ -146,7 +143,7 @@ func (c *cursor) repeats() (uint8, error) {
 			return 0, err
 		}
 	}
-	if len(c.e.Rep) == 0 { // the leaf is flat, or the run begins with a row that isn't wanted
+	if len(c.e.Rep) == 0 { // the leaf is flat, or no wanted row is left
 		return 0, nil
 	}
 	return c.e.Rep[c.i], nil

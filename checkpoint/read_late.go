@@ -125,15 +125,15 @@ func (b *batchReader) readAdds(n *leaf.Node, at places, adds []int) (arrow.Array
 		return b.readKept(s)
 	}
 	rows := at.rows(nil, adds)
-	a, err := s.col.ReadRows(rows)
-	if err != nil {
+	var e leaf.Entries
+	defer e.Release()
+	if err := s.col.Read(&e, leaf.Selection{Rows: rows}); err != nil {
 		return nil, s.fail(err)
 	}
-	if a.Len() < len(rows) {
-		a.Release()
+	if e.Len < len(rows) {
 		return nil, errLateTooLarge
 	}
-	return a, nil
+	return e.Array(0), nil
 }
 
 // readKept reads a leaf of all adds.

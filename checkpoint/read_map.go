@@ -43,13 +43,14 @@ type mapLeaf struct {
 
 func (r *pieceReader) mapLeaf(n *leaf.Node) mapLeaf {
 	chunk := r.g.chunk(n)
-	return mapLeaf{file: r.file, chunk: chunk, col: r.file.Column(chunk, r.scan.memory)}
+	return mapLeaf{file: r.file, chunk: chunk, col: r.file.Column(chunk, leaf.Codes, r.scan.memory)}
 }
 
 func (l *mapLeaf) fail(err error) error { return l.file.fail(l.chunk.Group, l.chunk.Node, err) }
 
 func (l *mapLeaf) close() {
 	l.col.Close()
+	l.e.Release()
 	if l.run != nil {
 		l.run.Release()
 	}
@@ -65,7 +66,10 @@ func (l *mapLeaf) fill() error {
 	if len(l.levels) > 0 || l.col.Done() == l.chunk.Entries {
 		return nil
 	}
-	run, err := l.col.ReadEncoded(&l.e, mapRun, 0)
+	if err := l.col.Read(&l.e, leaf.Selection{Entries: mapRun}); err != nil {
+		return l.fail(err)
+	}
+	run, err := l.e.Encoded(0)
 	if err != nil {
 		return l.fail(err)
 	}

@@ -22,7 +22,7 @@ func (r *pieceReader) mapEntry(row int64) (int64, error) {
 		return row, nil
 	}
 	if x.marks.Load() == nil { // no lock: its holder could be waiting for the memory of this piece
-		column := r.file.Levels(keys)
+		column := r.file.Column(keys, leaf.Levels, nil)
 		defer column.Close()
 		marks, err := markRows(column, keys.Entries)
 		if err != nil {
@@ -40,10 +40,9 @@ func (r *pieceReader) mapEntry(row int64) (int64, error) {
 // markRows returns the marks of a [mapIndex].
 func markRows(column *leaf.Column, entries int64) (marks []int64, err error) {
 	var e leaf.Entries
-	defer e.Release()
 	before := int64(0) // rows that begin before the next mark
 	for entry := int64(0); entry < entries; entry += int64(e.Len) {
-		if err := column.Lend(&e, mapRun); err != nil {
+		if err := column.Read(&e, leaf.Selection{Entries: mapRun}); err != nil {
 			return nil, err
 		}
 		for at := 0; at < e.Len; {

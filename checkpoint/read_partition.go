@@ -100,17 +100,16 @@ func (r *pieceReader) hasOnlyParsedKeys() bool {
 	if !chunk.AllIndexed() {
 		return false
 	}
-	column := r.file.Column(chunk, r.scan.memory)
+	column := r.file.Column(chunk, leaf.Codes, r.scan.memory)
 	defer column.Close()
-	const null = 1 // has a code, too
-	if codes, _, err := column.Dictionary(); err != nil || codes != len(r.g.allParsed)+null {
+	dictionary, err := column.Dictionary()
+	if err != nil || dictionary == nil || dictionary.Len() != len(r.g.allParsed) {
 		return false
 	}
-	keys, _, err := column.DecodeRange(0, len(r.g.allParsed))
+	keys, err := dictionary.Array()
 	if err != nil {
 		return false
 	}
-	defer keys.Release()
 	for i := range keys.Len() {
 		if !slices.ContainsFunc(r.g.allParsed, func(n *leaf.Node) bool { return n.Name == string(text(keys, i)) }) {
 			return false

@@ -145,9 +145,9 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 			}
 		}
 		if p.remote != nil {
-			l.col = p.File.Through(ahead.Until(l.pages, call.context)).Column(l.chunk, l.o.Allocator)
+			l.col = p.File.Through(ahead.Until(l.pages, call.context)).Column(l.chunk, leaf.Values, l.o.Allocator)
 		} else {
-			l.col = p.Column(l.chunk, l.o.Allocator)
+			l.col = p.Column(l.chunk, leaf.Values, l.o.Allocator)
 		}
 	}
 	if l.chunk.Located() {
@@ -167,8 +167,12 @@ func (l *latePaths) read(row, n int64, how seek) (arrow.Array, error) {
 	if err := l.col.Skip(row - l.col.Done()); err != nil {
 		return nil, err
 	}
-	paths, _, err := l.col.ReadArray(int(n))
-	return paths, err
+	var paths leaf.Entries
+	defer paths.Release()
+	if err := l.col.Read(&paths, leaf.Selection{Entries: int(n)}); err != nil {
+		return nil, err
+	}
+	return paths.Array(0), nil
 }
 
 // wholePathsBytes limits the paths of a row group that are requested as a whole. It is a quarter of Trino's row groups.

@@ -105,7 +105,8 @@ type pieceReader struct {
 	levels map[*leaf.Node]*leaf.Column
 	texts  *partitionTexts // nil until needed
 
-	exactNulls *bool // see typedNullsAreNULL; nil until needed
+	entries    leaf.Entries // buffer for the levels
+	exactNulls *bool        // see typedNullsAreNULL; nil until needed
 }
 
 func (r *pieceReader) close() {
@@ -132,7 +133,7 @@ func (r *pieceReader) allocator(n *leaf.Node) memory.Allocator {
 // levelsOf returns the reader of a leaf's levels, and opens it if necessary.
 func (r *pieceReader) levelsOf(n *leaf.Node) *leaf.Column {
 	if r.levels[n] == nil {
-		r.levels[n] = r.file.Levels(r.g.chunk(n))
+		r.levels[n] = r.file.Column(r.g.chunk(n), leaf.Levels, nil)
 	}
 	return r.levels[n]
 }
@@ -140,9 +141,12 @@ func (r *pieceReader) levelsOf(n *leaf.Node) *leaf.Column {
 // strip returns the reader of a leaf, and opens it if necessary.
 func (r *pieceReader) strip(n *leaf.Node) *strip {
 	if r.strips[n] == nil {
+		form := leaf.Values
+		if r.g.isPartition(n) {
+			form = leaf.Codes
+		}
 		mem := r.allocator(n)
-		r.strips[n] = &strip{g: r.g, node: n, col: r.file.Column(r.g.chunk(n), mem), mem: mem}
-		r.strips[n].col.NarrowDecimals = !r.g.isPartition(n)
+		r.strips[n] = &strip{g: r.g, node: n, col: r.file.Column(r.g.chunk(n), form, mem), mem: mem}
 	}
 	return r.strips[n]
 }
@@ -234,8 +238,13 @@ func (b *batchReader) present(n *leaf.Node) ([]uint64, error) {
 	if err := levels.Skip(b.row - levels.Done()); err != nil {
 		return nil, b.g.file.fail(b.g.group, n, err)
 	}
-	rows, err := levels.ReadPresence(b.rows)
-	return rows, b.g.file.fail(b.g.group, n, err)
+	if err := levels.Read(&b.entries, leaf.Selection{Entries: b.rows}); err != nil {
+		return nil, b.g.file.fail(b.g.group, n, err)
+	}
+	if b.entries.Len < b.rows {
+		return nil, b.g.file.fail(b.g.group, n, corrupt("it ends before other columns do"))
+	}
+	return b.entries.Defined(0, b.rows, n.Def), nil
 }
 
 func (b *batchReader) release() {

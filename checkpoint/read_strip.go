@@ -28,6 +28,7 @@ type strip struct {
 
 func (s *strip) close() {
 	s.col.Close()
+	s.levels.Release()
 	s.drop()
 }
 
@@ -62,10 +63,13 @@ func (s *strip) fill(row int64, n int) (int, error) {
 
 // read reads up to n rows. Partition values keep their dictionary.
 func (s *strip) read(n int) (arrow.Array, error) {
-	if s.g.isPartition(s.node) {
-		return s.col.ReadEncoded(&s.levels, n, s.g.addLevel)
+	if err := s.col.Read(&s.levels, leaf.Selection{Entries: n}); err != nil {
+		return nil, err
 	}
-	return s.col.ReadSlots(&s.levels, n, s.g.addLevel)
+	if s.g.isPartition(s.node) {
+		return s.levels.Encoded(s.g.addLevel)
+	}
+	return s.levels.NarrowArray(s.g.addLevel), nil
 }
 
 // present marks those of n available rows that have a value, starting at row.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goccy/go-json"
 
+	"github.com/deltaskip/deltaskip/internal/data/filter"
 	"github.com/deltaskip/deltaskip/internal/delta/property"
 	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -31,10 +31,8 @@ type constraint struct {
 	column    string // empty for a CHECK constraint
 	text      string // for people
 	violation *predicate.Predicate
-	program   *vectorized.Program // of the violation
-	// compiled returns the violation for the rows that the program leaves. Most constraints never need it.
-	compiled  func() *lanes.Expression
-	generates *expression // of the generated column that it checks; otherwise nil
+	filter    *filter.Filter // of the violation
+	generates *expression    // of the generated column that it checks; otherwise nil
 }
 
 // An expression gives the value of a column to rows that lack it.
@@ -232,13 +230,14 @@ func (r *rules) add(c *constraint, holds predicate.Expr, err error) error {
 	if err == nil {
 		err = checkEvaluable(c.violation.Root)
 	}
+	var program *vectorized.Program
 	if err == nil {
-		c.program, err = vectorized.Compile([]*predicate.Predicate{c.violation}, vectorized.Options{Workers: 1})
+		program, err = vectorized.Compile([]*predicate.Predicate{c.violation}, vectorized.Options{Workers: 1})
 	}
 	if err != nil {
 		return fmt.Errorf("%s, which can't be checked here: %w", c.text, err)
 	}
-	c.compiled = sync.OnceValue(func() *lanes.Expression { return lanes.Compile(c.violation.Root, &c.violation.Env) })
+	c.filter = filter.New(c.violation, program)
 	r.constraints = append(r.constraints, c)
 	return nil
 }

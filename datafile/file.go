@@ -208,7 +208,7 @@ func (f *foreignFile) addBatch(b *datacolumn.Batch) error {
 	defer r.release()
 	err := f.addRows(r)
 	if e, ok := errors.AsType[*RowError](err); ok && e.Row >= 0 {
-		e.Row += b.First()
+		e.Row += b.Position(0)
 	}
 	return err
 }

@@ -173,7 +173,6 @@ func (r *fileReader) open(file *rows.File, l rows.Limits) (err error) {
 // prepare checks the vectors against the footer, and finds the columns.
 func (r *fileReader) prepare(deleted *deletionvector.Vector) (err error) {
 	r.Allocator = r.o.Allocator
-	r.Gathers = true
 	r.Wanted = datacolumn.Mask{Among: r.o.Among, Deleted: deleted}
 	if err := r.Wanted.Check(r.File); err != nil {
 		return err

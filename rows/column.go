@@ -8,8 +8,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/filter"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
-	"github.com/deltaskip/deltaskip/schema"
 )
 
 // A columnSource locates a column of the table in a data file. There are three cases:
@@ -18,17 +18,10 @@ import (
 //   - If the column was added to the table after the file was written, the file does not have it, and every row is
 //     NULL.
 type columnSource struct {
-	*schema.Column
+	filter.Source
 	arrow   arrow.DataType // type of its arrays if it is ordered, otherwise Boolean
 	ordered bool           // its values are comparable, and it has bounds
-
-	constant arrow.Array // value of a partition column, as an array of length 1
-	// upper is the upper bound of a partition value whose time zone is unknown, and constant the lower one. It is nil
-	// for others.
-	upper arrow.Array
-
-	node *leaf.Node         // nil if the file does not have the column
-	data *datacolumn.Column // nil for a partition column
+	node    *leaf.Node     // nil if the file does not have the column
 }
 
 // resolve locates all columns in the file.
@@ -59,7 +52,7 @@ func (s *scan) partitionValue(c *columnSource) (err error) {
 		parse = datacolumn.UndisputedPartitionValue
 	}
 	// The garbage collector frees the values, so they outlast every use of a [Search].
-	c.constant, c.upper, err = parse(s.table, c.Column, s.file.PartitionValues, s.o.Zone, memory.NewGoAllocator())
+	c.Constant, c.Upper, err = parse(s.table, c.Column, s.file.PartitionValues, s.o.Zone, memory.NewGoAllocator())
 	if err != nil {
 		return datacolumn.ColumnError(c.String(), err)
 	}
@@ -72,16 +65,16 @@ func (s *scan) find(c *columnSource) (err error) {
 		return datacolumn.ColumnError(c.String(), err)
 	}
 	if c.ordered {
-		c.data, err = s.parquet.Values(c.node, c.Type, c.arrow, c.String())
+		c.Data, err = s.parquet.Values(c.node, c.Type, c.arrow, c.String())
 		return err
 	}
 	if slices.Contains(s.inside, c.Column) {
 		stored := datacolumn.StorageField(c.Field)
 		if field, err := datacolumn.ArrowField(stored); err == nil { // otherwise, the predicate is unsure about the row
-			c.data, err = s.parquet.Values(c.node, stored.Type, field.Type, c.String())
+			c.Data, err = s.parquet.Values(c.node, stored.Type, field.Type, c.String())
 			return err
 		}
 	}
-	c.data, err = s.parquet.Presence(c.node, c.String())
+	c.Data, err = s.parquet.Presence(c.node, c.String())
 	return err
 }

@@ -97,9 +97,9 @@ func TestTheFirstHitCompilesNoReadOfALaterRow(t *testing.T) {
 	if hit, _, err := m.First(t.Context(), &File{Data: data}); err != nil || hit.Read != 1 {
 		t.Fatal(hit, err)
 	}
-	for read := range m.expressions.Range {
-		if read != m.reads[1] {
-			t.Errorf("%v was compiled", read)
+	for read := range m.filters.Range {
+		if read != 1 {
+			t.Errorf("read %v was compiled", read)
 		}
 	}
 }

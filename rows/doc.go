@@ -13,16 +13,13 @@ package rows
 //	                         │
 //	reads ── Compile ──► Matcher ── row groups ── pages ──► ranges that may match        statistics in the footer
 //	                                                          │
-//	                                  the columns asked for ──┴─► blocks of rows ──► candidates    a row is a file
-//	                                                                                   │
-//	                                            lanes.Expression.Match, on columns ────┼─► Hits
-//	                                                                                   │    ▲
-//	                                            Predicate.Eval, for doubtful rows ─────┴────┘
+//	                                                          ▼
+//	                                                        filter ──► Hits                      values
 //
-// The program that excludes files ([vectorized]) also excludes row groups, then pages, then rows. The values of rows
-// are exact, so most of the remaining candidates match. The column evaluator decides them, and leaves doubtful rows,
-// such as those with an error, to the scalar evaluator. A [Search] is for queries: it works on row groups in parallel,
-// and a row that it can't decide is an error.
+// The program that excludes files ([vectorized]) also excludes row groups, and then pages. Package filter decides the
+// remaining rows. With one read, each of its conditions narrows them before the next decodes its columns. With several,
+// the program finds the candidates of each read, for which a row is a file. A [Search] is for queries: it works on row
+// groups in parallel, and a row that it can't decide is an error.
 //
 // Sources: Delta protocol, "Column Mapping", "Type Widening", "Deletion Vectors"; the Apache Parquet format.
 //
@@ -31,8 +28,9 @@ package rows
 //  1. A row in the deletion vector is never a hit. Any other row for which a predicate is TRUE always is.
 //  2. A row is also a hit if its predicate has a part that this engine can't evaluate, unless the rest of the predicate
 //     excludes the row.
-//  3. It is an error if a file can't be read according to the table schema, or if a predicate fails on a row. The
-//     outcome is then undetermined. A value that this package can't represent never counts as NULL.
+//  3. It is an error if a file can't be read according to the table schema, or if a predicate fails on a row that
+//     none of its conjuncts excludes. The outcome is then undetermined. A value that this package can't represent
+//     never counts as NULL.
 //  4. Hits are in ascending order of rows. Each hit has the first read that matches the row.
 //  5. Panics never leave the package. Memory is limited by the size of a block of rows and by the limits of the parquet
 //     reader.

@@ -41,7 +41,7 @@ func (s *scan) mayMatch(z zones) (datacolumn.RowSet, error) {
 		return nil, err
 	}
 	defer batch.Release()
-	verdicts, err := s.program.Eval(batch, &s.scratch)
+	verdicts, err := s.program.Eval(batch, s.scratch)
 	return verdicts.May, err
 }
 
@@ -52,9 +52,9 @@ type leafReader func(column int) colstats.RawDemand
 func (s *scan) leavesOf(z zones) leafReader {
 	return func(i int) colstats.RawDemand {
 		leaves := colstats.RawDemand{NullCount: s.counts(z.columns[i].Nulls)}
-		if c := &s.columns[i]; c.ordered && c.data.HasBounds() {
-			leaves.Min = c.data.Bounds(z.columns[i].Min, s.o.Allocator)
-			leaves.Max = c.data.Bounds(z.columns[i].Max, s.o.Allocator)
+		if c := &s.columns[i]; c.ordered && c.Data.HasBounds() {
+			leaves.Min = c.Data.Bounds(z.columns[i].Min, s.o.Allocator)
+			leaves.Max = c.Data.Bounds(z.columns[i].Max, s.o.Allocator)
 		}
 		return leaves
 	}

@@ -1,7 +1,6 @@
 package rows
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/filter"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/run/host"
@@ -46,18 +46,18 @@ type Matcher struct {
 	table   *schema.Table
 	o       Options
 
-	conditions  func() conditions // of the only read, for a [Search]
-	expressions *sync.Map         // from a read or a condition to its *lanes.Expression, once it has had a candidate
+	conditions func() *filter.Conditions // of the only read
+	filters    *sync.Map                 // from the index of a read to its *filter.Filter, once it has had a candidate
 }
 
 // Compile prepares the reads of one transaction. All must be bound to the same table. A nil read reads the whole table.
 func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	o.Allocator = zeroed.Allocator(o.Allocator)
-	m := &Matcher{reads: reads, o: o, expressions: new(sync.Map)}
+	m := &Matcher{reads: reads, o: o, filters: new(sync.Map)}
 	if len(reads) == 0 {
 		return m, nil
 	}
-	m.conditions = sync.OnceValue(func() conditions { return splitRead(reads[0]) })
+	m.conditions = sync.OnceValue(func() *filter.Conditions { return filter.Split(reads[0], m.program) })
 	if m.program = o.Program; m.program == nil {
 		var err error
 		if m.program, err = vectorized.Compile(reads, vectorized.Options{Workers: 1}); err != nil {
@@ -199,102 +199,3 @@ func (m *Matcher) MayMatch(f *File) (may bool, err error) {
 
 // errStopped reports that the caller stopped the iteration.
 var errStopped = errors.New("stopped")
-
-// A scan is one pass over a file.
-type scan struct {
-	*Matcher
-	file     *File
-	parquet  *datacolumn.File
-	columns  []columnSource // parallel to Matcher.columns
-	may      [][]uint64     // by read: which rows of the current block may match; empty if none may
-	outcomes []outcome      // by read, for the current block; empty until one of the read's candidates is reached
-	*buffers                // nil after putBuffers
-}
-
-// buffers are reused from file to file, because most files take less time to search than new memory takes to fill.
-type buffers struct {
-	scratch   vectorized.Scratch
-	matches   []byte   // by code
-	undecided []uint64 // for matchBy
-	outcome   outcome  // for matchBy
-}
-
-var freeBuffers = sync.Pool{New: func() any { return new(buffers) }}
-
-func (m *Matcher) newScan(f *File) *scan {
-	return &scan{Matcher: m, file: f, buffers: freeBuffers.Get().(*buffers)}
-}
-
-func (s *scan) putBuffers() {
-	if s.buffers != nil {
-		freeBuffers.Put(s.buffers)
-		s.buffers = nil
-	}
-}
-
-// EachHit calls found for each hit, until it returns an error. It returns the number of physical rows in the file.
-func (m *Matcher) EachHit(ctx context.Context, f *File, found func(Hit) error) (fileRows int64, err error) {
-	var stopped error
-	emit := func(h Hit) bool {
-		stopped = found(h)
-		return stopped == nil
-	}
-	fileRows, err = m.scan(ctx, f, (*scan).mayMatch, func(s *scan, b *block) error { return s.emitHits(b, emit) })
-	if err != nil && stopped == nil {
-		return 0, err
-	}
-	return fileRows, stopped
-}
-
-// scan visits the rows of the zones that a filter keeps. It returns the number of physical rows in the file.
-//
-// It holds memory of the file's budget meanwhile, so the library's own visit must not wait for more. A program's may,
-// for example by a commit.
-func (m *Matcher) scan(ctx context.Context, f *File, keep zoneFilter, visit func(*scan, *block) error) (int64, error) {
-	if m.program == nil {
-		return 0, ctx.Err()
-	}
-	s := m.newScan(f)
-	defer s.putBuffers()
-	var groups []datacolumn.GroupRuns
-	var plans []*datacolumn.Plan
-	err := leaf.Guard(func() (err error) {
-		if err := s.open(); err != nil {
-			return err
-		}
-		if groups, err = s.selectRows(ctx, keep); err != nil {
-			return err
-		}
-		sparse := s.parquet.ShortRange(datacolumn.CountRows(groups))
-		plans, err = s.parquet.ForSearch().Plan(ctx, s.dataColumns(), groups, sparse)
-		return err
-	})
-	if err != nil {
-		return 0, err
-	}
-	d := s.decoder(f.mask())
-	d.Cursor = datacolumn.NewCursor(plans)
-	defer d.Cursor.Close()
-	d.Cursor.Wary = true
-	cached, ok := f.Data.(interface{ Public() bool })
-	mayWait := ok && cached.Public()
-	err = d.Decode(ctx, groups, func(b *datacolumn.Batch) error {
-		if mayWait {
-			d.Cursor.Detach()
-		}
-		f.Evaluated += int64(b.Len)
-		return visit(s, s.blockOf(b))
-	})
-	return s.parquet.Rows, cmp.Or(err, ctx.Err())
-}
-
-func (s *scan) open() (err error) {
-	if s.parquet, err = datacolumn.Open(s.file.Data, s.file.Data.Size(), s.o.parquet(), s.table, s.o.Zone); err != nil {
-		return err
-	}
-	if err := s.file.mask().Check(s.parquet); err != nil {
-		return err
-	}
-	s.columns, err = s.resolve()
-	return err
-}

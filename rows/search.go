@@ -2,12 +2,10 @@ package rows
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -79,78 +77,55 @@ func (e *unsureError) Error() string {
 }
 
 // Filter removes the rows for which the predicate is not TRUE from a selection. A row that can't be decided is an
-// [*unsureError]. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
+// error. If fetched is not nil, Filter reads the file through it, and reads nothing ahead.
 //
 // If the pages turn out to differ from their index, Filter searches the whole row group of one of the Candidates.
 func (x *Search) Filter(ctx context.Context, rows *datacolumn.Selection, fetched io.ReaderAt) error {
-	s := x.s.newScan(x.s.file)
-	defer s.putBuffers()
-	s.parquet, s.columns = x.s.parquet, x.s.columns
-	if s.reads[0] == nil || len(rows.Rows) == 0 { // a mask without a set would want all rows
+	if x.s.reads[0] == nil || len(rows.Rows) == 0 { // a mask without a set would want all rows
 		return nil
+	}
+	set := datacolumn.RowSet(rows.Rows)
+	d := datacolumn.Decoder{
+		File: x.s.parquet, Allocator: x.s.o.Allocator, Wanted: datacolumn.Mask{Set: set, First: rows.First},
+		Sieve: x.Sieve(),
 	}
 	if fetched != nil {
-		s.parquet = s.parquet.Through(fetched)
+		d.File = d.File.Through(fetched)
 	}
-	d := s.decoder(datacolumn.Mask{Set: rows.Rows, First: rows.First})
-	d.Restart = func(datacolumn.GroupRuns) {
+	var done int64 // of the rows before, the set has only matches
+	d.Restart = func(datacolumn.GroupRuns, int64) {
+		done = 0
 		if slices.Contains(x.Candidates, rows) { // the wrong index has chosen these rows, and may have missed some
-			copy(rows.Rows, s.file.mask().In(rows.All(), nil))
+			copy(set, x.s.file.mask().In(rows.All(), nil))
 		}
 	}
-	if err := leaf.Guard(func() error { return s.filter(ctx, rows, d) }); err != nil {
-		return err
-	}
-	return nil
+	err := d.Decode(ctx, datacolumn.WholeGroup(rows.Group, rows.All()), func(b *datacolumn.Batch) error {
+		end := b.Position(b.Len-1) + 1 - rows.First
+		set.Clear(done, end)
+		done = end
+		for i := range b.Len {
+			bitset.Set(set, int(b.Position(i)-rows.First))
+		}
+		return nil
+	})
+	set.Clear(done, rows.Len)
+	rows.Bytes += d.Bytes
+	return err
 }
 
-// filter evaluates the whole predicate for each row, unless the dictionaries decide.
-func (s *scan) filter(ctx context.Context, rows *datacolumn.Selection, d *datacolumn.Decoder) error {
-	switch decided, err := s.filterByDictionaries(ctx, rows); {
-	case errors.Is(err, leaf.ErrIndex):
-		d.NoIndex = true
-	case decided || err != nil:
-		return err
-	}
-	return d.Decode(ctx, datacolumn.WholeGroup(rows.Group, rows.All()), func(b *datacolumn.Batch) error {
-		others := b.Wanted()
-		if err := s.removeMatches(s.blockOf(b), others); err != nil {
+// Sieve returns a new sieve for a decoder of the file, which leaves the rows that Filter would. The read must not be
+// nil.
+func (x *Search) Sieve() datacolumn.Sieve {
+	return x.s.newSieve(func(row int64, cause error) error {
+		if err := failureOf(row, cause); err != nil {
 			return err
 		}
-		datacolumn.RowSet(rows.Rows).Remove(b.First()-rows.First, others)
-		return nil
+		return &unsureError{Row: row, Reason: x.s.whyUnsure()}
 	})
 }
 
-// removeMatches removes the rows that match from a set of rows of a block.
-func (s *scan) removeMatches(b *block, set datacolumn.RowSet) error {
-	return s.withFacts(b, func(facts *colstats.Batch) error { return s.removeMatchesBy(facts, b, set) })
-}
-
-// removeMatchesBy is like removeMatches, for a caller that has the facts of the block.
-func (s *scan) removeMatchesBy(facts *colstats.Batch, b *block, set datacolumn.RowSet) error {
-	verdicts, err := s.program.Eval(facts, &s.scratch)
-	if err != nil {
-		return err
-	}
-	read := s.reads[0]
-	o := s.matchBy(verdicts, read, set, &b.Row)
-	for b.Index = range bitset.Each(o.doubt) {
-		switch match, err := s.decide(read, &b.Row); {
-		case err != nil:
-			return fmt.Errorf("row %d: %w", b.position(), err)
-		case match == maybe:
-			return &unsureError{Row: b.position(), Reason: s.whyUnsure()}
-		case match == yes:
-			bitset.Set(o.yes, b.Index)
-		}
-	}
-	set.Remove(0, o.yes)
-	return nil
-}
-
 func (s *scan) whyUnsure() string {
-	if i := slices.IndexFunc(s.columns, func(c columnSource) bool { return c.upper != nil }); i >= 0 {
+	if i := slices.IndexFunc(s.columns, func(c columnSource) bool { return c.Upper != nil }); i >= 0 {
 		return fmt.Sprintf("the partition value of %s has no time zone. Set Options.Zone of the table", s.columns[i])
 	}
 	return s.reads[0].WhyUnknown()

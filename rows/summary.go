@@ -83,7 +83,7 @@ func (s *scan) summarise(c *columnSource, sum *datacolumn.FooterSummary) error {
 // bounds converts the minima or maxima of row groups to the type of a column. Those that have no such value become
 // null.
 func (s *scan) bounds(c *columnSource, encoded [][]byte) (arrow.Array, error) {
-	stored := c.data.Bounds(encoded, s.o.Allocator)
+	stored := c.Data.Bounds(encoded, s.o.Allocator)
 	defer stored.Release()
 	if stored.DataType().ID() == arrow.NULL { // bounds of this type are unreliable
 		return array.MakeArrayOfNull(s.o.Allocator, c.arrow, stored.Len()), nil

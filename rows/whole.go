@@ -6,6 +6,8 @@ import (
 
 	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/data/filter"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
@@ -57,18 +59,26 @@ func unproven(seen datacolumn.Hulls) zoneFilter {
 func (m *Matcher) MatchesAll(
 	ctx context.Context, f *File, seen datacolumn.Hulls,
 ) (all bool, fileRows int64, err error) {
-	fileRows, err = m.scan(ctx, f, unproven(seen), func(s *scan, b *block) error {
-		others := b.batch.Wanted()
+	read := filter.New(m.reads[0], m.program)
+	var outcome filter.Outcome
+	visit := func(_ *datacolumn.Batch, rows *filter.Rows) error {
+		all := bitset.Range(0, rows.Len)
 		err := leaf.Guard(func() error {
-			return s.withFacts(b, func(facts *colstats.Batch) error {
-				seen.Add(facts, others)
-				return s.removeMatchesBy(facts, b, others)
-			})
+			facts, err := rows.Facts(m.program.Layout())
+			if err != nil {
+				return err
+			}
+			defer facts.Release()
+			seen.Add(facts, all)
+			return read.Apply(&outcome, rows, all)
 		})
-		if err != nil || others.Count() > 0 {
+		if err != nil || bitset.Count(outcome.Yes) < rows.Len {
 			return errStopped
 		}
 		return nil
+	}
+	fileRows, err = m.scan(ctx, f, unproven(seen), func(s *scan, d *datacolumn.Decoder) batchVisitor {
+		return s.visitRows(d, visit)
 	})
 	if errors.Is(err, errStopped) {
 		return false, fileRows, nil
@@ -87,7 +97,7 @@ func (s *scan) mayNotMatch(n int, leaves leafReader, seen datacolumn.Hulls) (dat
 		return nil, err
 	}
 	defer batch.Release()
-	verdicts, err := s.program.Eval(batch, &s.scratch)
+	verdicts, err := s.program.Eval(batch, s.scratch)
 	if err != nil {
 		return nil, err
 	}

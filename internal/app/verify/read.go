@@ -99,7 +99,7 @@ func (r *reader) summarize(
 		return nil, nil
 	}
 	mem := &leaf.Allocators{Allocator: r.cleared, Reused: r.uncleared}
-	decoder := datacolumn.Decoder{File: f.File, Allocator: mem, Wanted: datacolumn.Mask{Deleted: deleted}, Gathers: true}
+	decoder := datacolumn.Decoder{File: f.File, Allocator: mem, Wanted: datacolumn.Mask{Deleted: deleted}}
 	whole := summaries{}
 	for _, demand := range demands {
 		column, err := f.column(demand)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/bitutil"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
@@ -215,17 +214,20 @@ func (c *Column) array(blocks map[*leafColumn]*leafBlock, n int, mem memory.Allo
 	return a, nil
 }
 
-// hasSlot reports whether entry i of a leaf has a slot in the column.
+// hasSlot reports whether entry i of a leaf has a slot in the column. The block must have all its levels.
 func (c *Column) hasSlot(levels *leafBlock, i int) bool {
 	return levels.def[i] >= c.slot && (len(levels.rep) == 0 || levels.rep[i] <= c.rep)
 }
 
 // slots returns the number of slots that the entries of a leaf have in the column, and which of them are NULL.
 func (c *Column) slots(levels *leafBlock) selection {
-	s := selection{valid: newBitmap(len(levels.def))}
-	for i, d := range levels.def {
+	if len(levels.def) == 0 && len(levels.rep) == 0 {
+		return selection{len: levels.entries}
+	}
+	s := selection{valid: newBitmap(levels.entries)}
+	for i, d := range levels.levels(c.leaf.node.Def) {
 		if c.hasSlot(levels, i) {
-			bitutil.SetBitTo(s.valid, s.len, d >= c.Node.Def)
+			s.valid[s.len/8] |= byte(oneIf(d >= c.Node.Def)) << (s.len % 8)
 			s.len++
 		}
 	}

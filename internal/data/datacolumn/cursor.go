@@ -26,23 +26,25 @@ func NewCursor(plans []*Plan) *Cursor { return &Cursor{plans: plans} }
 
 // moveTo prepares row group g, and returns how to open it. Row groups must come in ascending order, each after the one
 // before has been closed.
-func (c *Cursor) moveTo(ctx context.Context, g int, noIndex bool) (_ *File, o GroupOptions, err error) {
+func (c *Cursor) moveTo(ctx context.Context, g int, noIndex bool) (_ *File, o groupOptions, err error) {
 	for c.plans[0].Number < g {
 		c.plans = c.plans[1:]
 		c.ready--
 	}
 	p := c.plans[0]
-	if !noIndex {
-		o.planned = p.chunks
-		o.UseIndex = c.jumps(p)
-		o.checksIndex = !o.UseIndex
+	jumps := !noIndex && c.jumps(p)
+	switch {
+	case jumps:
+		o = groupOptions{tested: jumpsByIndex, result: jumpsByIndex, planned: p.chunks}
+	case !noIndex:
+		o = groupOptions{tested: checksIndex, result: checksIndex, planned: p.chunks}
 	}
 	if c.ready <= 0 {
-		if err := c.fetch(ctx, o.UseIndex); err != nil {
+		if err := c.fetch(ctx, jumps); err != nil {
 			return nil, o, err
 		}
 	}
-	if c.held != nil && o.UseIndex {
+	if c.held != nil && jumps {
 		return p.file.Through(c.held), o, nil
 	}
 	return p.file, o, nil

@@ -52,28 +52,41 @@ func (m Mask) In(r Run, buffer RowSet) RowSet {
 	return buffer
 }
 
-// Next returns the first part of a run that is worth decoding. It has at most [BatchRows] rows and no long gap, and
-// its first and its last row are wanted. It is empty if no row of the run is.
-func (m Mask) Next(r Run) Run {
-	if m.wantsAll() {
-		return Run{r.From, min(r.From+BatchRows, r.To)}
-	}
+// appendNext removes rows from the front of some runs, and appends the wanted ones: from half a batch to a whole one,
+// unless fewer are left. The runs and the result are counted in a row group that begins with row first of the file.
+func (m Mask) appendNext(dst []int64, first int64, runs *Runs) []int64 {
 	var buffer [BatchRows / 64]uint64
-	for at := r.From; at < r.To; at += BatchRows {
-		var ok bool
-		if at, ok = m.seek(at); !ok || at >= r.To {
+	for len(*runs) > 0 && len(dst) < BatchRows/2 {
+		r := &(*runs)[0]
+		at, ok := m.seek(first + r.From)
+		if !ok {
+			*runs = nil
 			break
 		}
-		block := Run{at, min(at+BatchRows, r.To)}
-		if from, to := m.In(block, buffer[:]).FirstRun(); from < to {
-			return Run{at + from, at + to}
+		r.From = at - first
+		if n := min(r.Len(), int64(BatchRows-len(dst))); n > 0 {
+			dst = m.In(Run{at, at + n}, buffer[:]).appendRows(dst, r.From)
+			r.From += n
+		}
+		if r.Len() <= 0 {
+			*runs = (*runs)[1:]
 		}
 	}
-	return Run{}
+	return dst
 }
 
-// narrow returns the runs of a row group without the long stretches of rows that aren't wanted. Next looks at a whole
-// batch to find one run, so it is only cheap within the result.
+// wantsAny reports whether a row of a run is wanted.
+func (m Mask) wantsAny(r Run) bool {
+	var buffer [BatchRows / 64]uint64
+	for at, ok := m.seek(r.From); ok && at < r.To; at, ok = m.seek(at + BatchRows) {
+		if m.wantsAll() || m.In(Run{at, min(at+BatchRows, r.To)}, buffer[:]).Next(0) >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// narrow returns the runs of a row group without the long stretches of rows that aren't wanted.
 func (m Mask) narrow(g GroupRuns) (narrowed Runs) {
 	if m.wantsAll() {
 		return g.Runs

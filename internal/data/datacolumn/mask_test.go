@@ -6,7 +6,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/deltaskip/deltaskip/colstats"
 	"github.com/deltaskip/deltaskip/deletionvector"
 )
 
@@ -40,16 +39,18 @@ func TestTheRunsOfAMaskHaveExactlyItsRows(t *testing.T) {
 		}
 		for _, m := range []Mask{vectors, {Set: vectors.In(group, nil), First: group.From}} {
 			var got []int64
-			for _, part := range m.narrow(WholeGroup(0, group)[0]) {
-				end := group.From + part.To
-				for r := m.Next(Run{group.From + part.From, end}); r.Len() > 0; r = m.Next(Run{r.To, end}) {
-					if r.Len() > BatchRows || !wanted(r.From) || !wanted(r.To-1) {
-						t.Fatalf("the run %v is too long", r)
-					}
-					for i := range colstats.EachSet(m.In(r, nil)) {
-						got = append(got, r.From+int64(i))
-					}
+			runs := m.narrow(WholeGroup(0, group)[0])
+			for len(runs) > 0 {
+				window := m.appendNext(nil, group.From, &runs)
+				if len(window) > BatchRows || len(window) < BatchRows/2 && len(runs) > 0 {
+					t.Fatalf("a window of %d rows", len(window))
 				}
+				for _, row := range window {
+					got = append(got, group.From+row)
+				}
+			}
+			if m.wantsAny(group) != (len(want) > 0) {
+				t.Fatalf("wantsAny is wrong about %d rows", len(want))
 			}
 			if !slices.Equal(got, want) {
 				t.Fatalf("%d rows, want %d", len(got), len(want))

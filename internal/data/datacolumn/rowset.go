@@ -2,6 +2,7 @@ package datacolumn
 
 import (
 	"math/bits"
+	"slices"
 )
 
 // A RowSet is a bitmap of rows, LSB first.
@@ -87,25 +88,31 @@ func (s RowSet) Remove(from int64, other RowSet) {
 	}
 }
 
-// gapRows is the number of consecutive rows from which on skipping them is faster than reading them and leaving them
-// out.
-const gapRows = 256
-
-// FirstRun returns the range that begins with the first row, and ends with the last row before a long gap. It is empty
-// if the set is.
-func (s RowSet) FirstRun() (from, to int64) {
-	for word, w := range s {
-		if w == 0 { // a long gap has several such words
-			continue
+// appendRows appends the rows, each plus first.
+func (s RowSet) appendRows(dst []int64, first int64) []int64 {
+	n := len(dst)
+	dst = slices.Grow(dst, int(s.Count()))
+	dst = dst[:cap(dst)]
+	for _, w := range s {
+		if w == ^uint64(0) {
+			count64((*[64]int64)(dst[n:]), first)
+			n += 64
+			w = 0
 		}
-		first := int64(64*word + bits.TrailingZeros64(w))
-		switch {
-		case from == to:
-			from = first
-		case first-to >= gapRows:
-			return from, to
+		for ; w != 0; w &= w - 1 {
+			dst[n] = first + int64(bits.TrailingZeros64(w))
+			n++
 		}
-		to = int64(64*word + bits.Len64(w))
+		first += 64
 	}
-	return from, to
+	return dst[:n]
+}
+
+// count64 fills dst with the numbers from first on.
+func count64(dst *[64]int64, first int64) {
+	for i := 0; i < len(dst); i += 4 {
+		four := (*[4]int64)(dst[i:])
+		four[0], four[1], four[2], four[3] = first, first+1, first+2, first+3
+		first += 4
+	}
 }

@@ -15,7 +15,10 @@ func (r Run) Len() int64 { return r.To - r.From }
 // Runs are ranges of rows in ascending order.
 type Runs []Run
 
-// Add adds rows that follow all others. It also adds a short gap before them, because readers don't skip that.
+// gapRows is the number of consecutive rows from which on leaving them out of runs pays.
+const gapRows = 256
+
+// Add adds rows that follow all others. It also adds a short gap before them.
 func (r *Runs) Add(from, to int64) {
 	if last := len(*r) - 1; last >= 0 && from-(*r)[last].To < gapRows {
 		(*r)[last].To = to
@@ -46,6 +49,16 @@ func (r *Runs) addSet(first int64, s RowSet) {
 			r.Add(at+int64(bits.TrailingZeros64(w)), at+int64(bits.Len64(w)))
 		}
 	}
+}
+
+// from returns a copy of the runs without the rows before a given one.
+func (r Runs) from(row int64) (later Runs) {
+	for _, run := range r {
+		if run.To > row {
+			later = append(later, Run{max(run.From, row), run.To})
+		}
+	}
+	return later
 }
 
 // Count returns the number of rows.

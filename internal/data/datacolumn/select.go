@@ -119,7 +119,7 @@ func (s *Selector[T]) selectGroups(ctx context.Context, f *File) (groups []*cand
 		return nil, err
 	}
 	for g := may.Next(0); g >= 0; g = may.Next(g + 1) {
-		if s.Wanted.Next(z.rows(g)).Len() > 0 {
+		if s.Wanted.wantsAny(z.rows(g)) {
 			groups = append(groups, &candidate[T]{Number: int(g), First: z.cuts[g]})
 		}
 	}

@@ -6,6 +6,8 @@ type Selection struct {
 	First int64    // position of the row group's first row in the file
 	Len   int64    // number of rows in the row group
 	Rows  []uint64 // bitmap of the rows, LSB first
+
+	Bytes int64 // counts the size in the file of the pages that were decoded for it
 }
 
 // Count returns the number of selected rows.

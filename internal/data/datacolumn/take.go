@@ -11,6 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/bitutil"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
 // Plain returns the values of an array of any representation in the plain one. It copies nothing if the array is plain
@@ -297,7 +299,7 @@ func (s selection) copyLeaves(a arrow.Array, mem memory.Allocator) (arrow.Array,
 	if !ok {
 		return nil, fmt.Errorf("the type %s of Arrow has no equal in Delta", a.DataType())
 	}
-	width, values := t.Bytes(), memory.NewResizableBuffer(mem)
+	width, values := t.Bytes(), memory.NewResizableBuffer(leaf.Reused(mem))
 	values.Resize(s.len * width)
 	var from []byte
 	if a.Len() > 0 && a.Data().Buffers()[1] != nil {

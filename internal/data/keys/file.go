@@ -135,11 +135,11 @@ func (p *keyFile) compare(ctx context.Context, wanted []datacolumn.GroupRuns, sp
 		d.Cursor.Reuse = leaf.Soon
 	}
 	var matches []Match
-	d.Restart = func(g datacolumn.GroupRuns) {
+	d.Restart = func(g datacolumn.GroupRuns, _ int64) {
 		matches = slices.DeleteFunc(matches, func(m Match) bool { return m.Row >= g.First })
 	}
 	err = d.Decode(ctx, wanted, func(b *datacolumn.Batch) error {
-		matches = p.set.appendMatches(matches, b.Arrays, b.First())
+		matches = p.set.appendMatches(matches, b.Arrays, b.Position)
 		return nil
 	})
 	return matches, err

@@ -128,15 +128,15 @@ func (s *Set) Find(values []arrow.Array) []int32 {
 	return numbers
 }
 
-// appendMatches appends the rows that have one of the keys, in ascending order. The values begin at the given row.
-func (s *Set) appendMatches(matches []Match, values []arrow.Array, first int64) []Match {
+// appendMatches appends the rows that have one of the keys, in ascending order. position maps the values to their rows.
+func (s *Set) appendMatches(matches []Match, values []arrow.Array, position func(i int) int64) []Match {
 	for b := range blocksOf(s.columns, values) {
 		rows, keys := s.lookUp(b)
 		if len(matches)+len(rows) > cap(matches) { // append would grow a long list only by a quarter
 			matches = slices.Grow(matches, len(matches)+len(rows))
 		}
 		for i, row := range rows {
-			matches = append(matches, Match{first + int64(b.first) + int64(row), keys[i]})
+			matches = append(matches, Match{position(b.first + int(row)), keys[i]})
 		}
 	}
 	return matches

@@ -84,7 +84,8 @@ func TestASetNumbersKeysAsAMapDoes(t *testing.T) {
 					matches = append(matches, Match{int64(100 + i), known[i]})
 				}
 			}
-			if !slices.Equal(set.Find(arrays), known) || !slices.Equal(set.appendMatches(nil, arrays, 100), matches) {
+			found := set.appendMatches(nil, arrays, func(i int) int64 { return 100 + int64(i) })
+			if !slices.Equal(set.Find(arrays), known) || !slices.Equal(found, matches) {
 				t.Fatalf("%v: the set finds other keys than the map", columns)
 			}
 			for i, got := range set.Add(arrays) {

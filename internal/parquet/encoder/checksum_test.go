@@ -17,10 +17,10 @@ import (
 // readFirstLeaf returns the values of the first column in the first row group.
 func readFirstLeaf(f *leaf.File) (texts []string, _ error) {
 	chunk := must(f.Chunks(0, f.Leaves[0]))[0]
-	c := f.Column(chunk, memory.DefaultAllocator)
+	c := f.Column(chunk, leaf.Values, memory.DefaultAllocator)
 	defer c.Close()
 	for c.Done() < chunk.Entries {
-		values, _, err := c.ReadArray(100)
+		values, err := readArray(c, 100)
 		if err != nil {
 			return nil, err
 		}
@@ -87,4 +87,14 @@ func TestFooterNamesWriterAndCalendar(t *testing.T) {
 	if Wrote("deltaskipper version 1") {
 		t.Error("another writer passes as this one")
 	}
+}
+
+// readArray returns the next n entries of a flat leaf.
+func readArray(c *leaf.Column, n int) (arrow.Array, error) {
+	var e leaf.Entries
+	defer e.Release()
+	if err := c.Read(&e, leaf.Selection{Entries: n}); err != nil {
+		return nil, err
+	}
+	return e.Array(0), nil
 }

@@ -197,7 +197,7 @@ func (w *Writer) copyRows(g *leaf.StoredGroup, drop []bool, alone bool) error {
 
 // copyColumn appends the entries of one leaf column.
 func (w *Writer) copyColumn(g *leaf.StoredGroup, c *leafColumn, drop []bool) error {
-	column := g.Column(c.number, memory.DefaultAllocator)
+	column := g.Column(c.number, leaf.Values, memory.DefaultAllocator)
 	defer column.Close()
 	var e leaf.Entries
 	defer e.Release()
@@ -205,7 +205,7 @@ func (w *Writer) copyColumn(g *leaf.StoredGroup, c *leafColumn, drop []bool) err
 	var p *page
 	row := -1 // of the previous entry
 	for column.Done() < g.Chunks[c.number].Entries {
-		if err := column.Read(&e, step); err != nil {
+		if err := column.Read(&e, leaf.Selection{Entries: step}); err != nil {
 			return err
 		}
 		var s source

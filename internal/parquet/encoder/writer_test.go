@@ -210,8 +210,8 @@ func TestBoundsEncloseTheValues(t *testing.T) {
 		}
 		for group := range f.RowGroups() {
 			chunk := must(f.Chunks(group, f.Leaves[0]))[0]
-			column := f.Column(chunk, memory.DefaultAllocator)
-			values, _, err := column.ReadArray(int(chunk.Entries))
+			column := f.Column(chunk, leaf.Values, memory.DefaultAllocator)
+			values, err := readArray(column, int(chunk.Entries))
 			if column.Close(); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
@@ -275,8 +275,8 @@ func TestEveryCodecIsReadBack(t *testing.T) {
 				t.Errorf("codec %d: the file has %d bytes", codec, len(data))
 			}
 			f := must(leaf.Open(bytes.NewReader(data), int64(len(data)), leaf.Limits{}))
-			c := f.Column(must(f.Chunks(0, f.Leaves[0]))[0], memory.DefaultAllocator)
-			if got, _, err := c.ReadArray(4); err != nil || !array.Equal(got, columns[0]) {
+			c := f.Column(must(f.Chunks(0, f.Leaves[0]))[0], leaf.Values, memory.DefaultAllocator)
+			if got, err := readArray(c, 4); err != nil || !array.Equal(got, columns[0]) {
 				t.Errorf("codec %d: read other values: %v", codec, err)
 			}
 			c.Close()

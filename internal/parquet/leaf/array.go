@@ -3,7 +3,6 @@ package leaf
 import (
 	"encoding/binary"
 	"math"
-	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -71,17 +70,6 @@ func (n *Node) timestamp(unit arrow.TimeUnit) arrow.DataType {
 	return &arrow.TimestampType{Unit: unit}
 }
 
-// ReadArray reads the next entries of a flat leaf like Read. It returns them as an array of the leaf's ArrowType, with
-// their definition levels. The levels are empty if all have the maximum. The caller releases the array.
-func (c *Column) ReadArray(n int) (arrow.Array, []uint8, error) {
-	var e Entries
-	defer e.Release()
-	if err := c.Read(&e, n); err != nil {
-		return nil, nil, err
-	}
-	return e.array(c.mem), e.Def, nil
-}
-
 // Bounds returns an array of minima or maxima from the statistics of several chunks of a leaf. A nil value becomes
 // null. The caller releases the array.
 func Bounds(n *Node, values [][]byte, mem memory.Allocator) arrow.Array {
@@ -89,7 +77,7 @@ func Bounds(n *Node, values [][]byte, mem memory.Allocator) arrow.Array {
 	bounds.Def = 1
 	var e Entries
 	defer e.Release()
-	e.reset(&bounds, len(values), mem)
+	e.reset(&bounds, Values, len(values), mem)
 	for _, v := range values {
 		e.Len++
 		if v == nil {
@@ -107,16 +95,16 @@ func Bounds(n *Node, values [][]byte, mem memory.Allocator) arrow.Array {
 		}
 		e.n++
 	}
-	return e.array(mem)
+	return e.array()
 }
 
 // array moves the values of e into an array.
-func (e *Entries) array(mem memory.Allocator) arrow.Array {
+func (e *Entries) array() arrow.Array {
 	t := e.node.ArrowType()
 	if t.ID() == arrow.NULL {
 		return array.NewNull(e.Len)
 	}
-	valid := e.validity(mem)
+	valid := e.validity()
 	if valid != nil {
 		defer valid.Release()
 	}
@@ -124,19 +112,19 @@ func (e *Entries) array(mem memory.Allocator) arrow.Array {
 	nulls := e.Len - e.n
 	switch {
 	case t.ID() == arrow.BOOL:
-		bits := memory.NewResizableBuffer(mem)
+		bits := memory.NewResizableBuffer(e.mem)
 		defer bits.Release()
 		bits.Resize(int(bitutil.BytesForBits(int64(e.Len))))
 		e.spread(1)
 		markLevels(bits.Bytes(), e.buf.Bytes()[:e.Len], 1)
 		buffers = []*memory.Buffer{valid, bits}
 	case t.ID() == arrow.DECIMAL128:
-		values, cleared := e.decimals(valid, mem)
+		values, cleared := e.decimals(valid)
 		defer values.Release()
 		nulls += cleared
 		buffers = []*memory.Buffer{valid, values}
 	case e.node.Physical == Int96:
-		values, cleared := e.int96s(valid, mem)
+		values, cleared := e.int96s(valid)
 		defer values.Release()
 		nulls += cleared
 		buffers = []*memory.Buffer{valid, values}
@@ -163,13 +151,13 @@ func (e *Entries) array(mem memory.Allocator) arrow.Array {
 
 // validity returns the bitmap of entries that have a value. It is nil if all entries have one and the conversion to
 // Arrow can't turn any into null.
-func (e *Entries) validity(mem memory.Allocator) *memory.Buffer {
+func (e *Entries) validity() *memory.Buffer {
 	mayClear := e.node.Physical == Int96 || e.node.Logical == Decimal && e.node.Physical >= ByteArray ||
 		e.node.OldCalendar
 	if e.n == e.Len && !mayClear {
 		return nil
 	}
-	valid := memory.NewResizableBuffer(mem)
+	valid := memory.NewResizableBuffer(e.mem)
 	valid.Resize(int(bitutil.BytesForBits(int64(e.Len))))
 	markLevels(valid.Bytes(), e.Def, e.node.Def)
 	return valid
@@ -243,8 +231,8 @@ const (
 )
 
 // int96s converts densely stored values. Values that are ambiguous or don't fit 64 bits become null.
-func (e *Entries) int96s(valid *memory.Buffer, mem memory.Allocator) (values *memory.Buffer, cleared int) {
-	values = memory.NewResizableBuffer(reused(mem))
+func (e *Entries) int96s(valid *memory.Buffer) (values *memory.Buffer, cleared int) {
+	values = memory.NewResizableBuffer(Reused(e.mem))
 	values.Resize(e.Len * arrow.Int64SizeBytes)
 	src := e.buf.Bytes()
 	allFit := denseInt96s(arrow.GetData[int64](values.Bytes())[:e.n], src)
@@ -268,15 +256,6 @@ func (e *Entries) int96s(valid *memory.Buffer, mem memory.Allocator) (values *me
 const int96Bytes = 12
 
 type int96 = [int96Bytes]byte
-
-// fixedSize returns bytes as values of a fixed size, without copying them.
-func fixedSize[T int96 | [16]byte](b []byte) []T {
-	var one T
-	if len(b) < len(one) {
-		return nil
-	}
-	return unsafe.Slice((*T)(unsafe.Pointer(&b[0])), len(b)/len(one))
-}
 
 // denseInt96s converts values, and reports whether all fit. Inlined, it would run out of registers.
 //

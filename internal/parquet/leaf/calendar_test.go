@@ -59,9 +59,9 @@ func TestOldCalendar(t *testing.T) {
 				if chunks[0].Min == nil && !by.old && tt.name != "int96" {
 					t.Error("no bounds")
 				}
-				c := f.Column(chunks[0], mem)
+				c := f.Column(chunks[0], Values, mem)
 				defer c.Close()
-				a, _, err := c.ReadArray(5)
+				a, _, err := readArray(c, 5)
 				if err != nil {
 					t.Fatal(err)
 				}

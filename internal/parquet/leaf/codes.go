@@ -1,155 +1,145 @@
 package leaf
 
 import (
-	"fmt"
-	"slices"
+	"cmp"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
-
-	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 )
 
-// A code stands for the value of a row in a chunk with a dictionary. It is the index into the dictionary, or the length
-// of the dictionary for NULL. A reader of codes evaluates a predicate once for each distinct value, and copies only the
-// values of the rows that it wants.
+// A code stands for the value of an entry in a chunk with a dictionary. It is the index into the dictionary, or the
+// length of the dictionary for NULL. A reader of codes evaluates a predicate once for each distinct value, and copies
+// only the values of the rows that it wants.
 
-// Coded reports whether the footer says that all pages of a flat leaf's chunk use the dictionary. If that is wrong,
-// reading codes fails with [ErrIndex].
+// Coded reports whether the footer says that all pages of a flat leaf's chunk use the dictionary.
 func (c *Chunk) Coded() bool { return c.Node.Rep == 0 && c.AllIndexed() }
 
 // AllIndexed is like Coded, for any leaf.
 func (c *Chunk) AllIndexed() bool { return c.indexed > 0 && c.unindexed == 0 }
 
-var errNotCoded = fmt.Errorf("%w: a page lacks the dictionary that the footer promises", ErrIndex)
+// A Dictionary has the values for which the codes of a column stand. It is valid until the column is closed.
+type Dictionary struct {
+	column *Column
+	array  arrow.Array // all values, once [Entries.Encoded] has needed them
+}
 
-// Dictionary reads the dictionary of a coded chunk. It returns the number of codes, and the size of the longest value.
-// Call it before any other method.
-func (c *Column) Dictionary() (codes, longest int, err error) {
+// Dictionary returns the dictionary of a column of Codes, or nil if the chunk has none. Call it before the first Read,
+// or after one that has delivered codes.
+func (c *Column) Dictionary() (*Dictionary, error) {
+	if c.pages.at == c.chunk.Offset {
+		if err := c.nextPage(); err != nil {
+			return nil, err
+		}
+	}
 	if !c.dict.usable() {
-		h, err := c.header(0)
-		if err == nil && h.kind != DictionaryPage {
-			err = errNotCoded
-		}
-		if err == nil {
-			err = c.load(&h)
-		}
-		if err != nil {
-			return 0, 0, err
-		}
+		return nil, nil
 	}
-	c.dict.status = dictionaryPinned // codes outlast their pages
-	codes, longest = c.dict.entries, c.chunk.Node.fixedWidth()
-	if longest == 0 {
-		longest = c.dict.longest
-	}
-	if c.chunk.Node.Def > 0 {
-		codes++
-	}
-	return codes, longest, nil
+	return &c.dictionary, nil
 }
 
-// ReadCodes appends the codes of the next n rows to c.Codes.
-func (c *Column) ReadCodes(n int) error {
-	c.Codes = grown(c.Codes, n)
-	e := Entries{node: c.chunk.Node, codes: c.Codes[len(c.Codes)-n:], Def: c.levelBuffer[:0]}
-	if err := c.readExactly(&e, n); err != nil {
-		return err
+func (d *Dictionary) release() {
+	if d.array != nil {
+		d.array.Release()
+		d.array = nil
 	}
-	for i, from := n-1, e.n-1; i > from; i-- { // once i meets from, the remaining codes are in place
-		if e.Def[i] == e.node.Def {
-			e.codes[i] = e.codes[from]
-			from--
-		} else {
-			e.codes[i] = uint32(c.dict.entries)
-		}
-	}
-	c.levelBuffer = e.Def
-	return nil
 }
 
-// readExactly reads the next n entries into e, which takes codes or only levels.
-func (c *Column) readExactly(e *Entries, n int) error {
-	if int64(n) > c.chunk.Entries-c.done {
-		return corrupt("the column ends %d rows early", int64(n)-c.chunk.Entries+c.done)
-	}
-	for e.Len < n {
-		if err := c.needEntries(); err != nil {
-			return err
-		}
-		if err := c.readInPage(e, min(n-e.Len, c.left)); err != nil {
-			return err
-		}
-	}
-	return nil
+// Len returns the number of values.
+func (d *Dictionary) Len() int { return d.column.dict.entries }
+
+// Codes returns the number of codes. It includes that of NULL, unless the leaf is required.
+func (d *Dictionary) Codes() int { return d.Len() + oneIf(d.column.chunk.Node.Def > 0) }
+
+// Longest returns the size of the longest value.
+func (d *Dictionary) Longest() int {
+	return cmp.Or(d.column.chunk.Node.fixedWidth(), d.column.dict.longest)
 }
 
-// readCodes appends the indexes of n values of the current page.
-func (c *Column) readCodes(e *Entries, n int) error {
-	if !c.indexed {
-		return errNotCoded
+// Decode replaces e with an entry for each of some codes. The definition level of a NULL is 0.
+func (d *Dictionary) Decode(e *Entries, codes []uint32, mem memory.Allocator) error {
+	c := d.column
+	e.reset(c.chunk.Node, Values, len(codes), mem)
+	e.Len = len(codes)
+	if null := uint32(d.Len()); !allBelow(codes, null) {
+		e.Def = grown(e.Def, len(codes))
+		c.decoded = grown(c.decoded[:0], len(codes))
+		n := 0
+		for i, code := range codes { // NULLs are random, so a branch would often be mispredicted
+			has := oneIf(code != null)
+			e.Def[i] = e.node.Def & -uint8(has)
+			c.decoded[n] = code
+			n += has
+		}
+		codes = c.decoded[:n]
 	}
-	e.n += n
-	return c.decodeIndexes(e.codes[e.n-n : e.n])
+	if len(codes) == 0 {
+		return nil
+	}
+	return c.appendIndexed(e, codes)
 }
 
-// Decode returns the values of some codes like ReadArray. It overwrites codes.
-func (c *Column) Decode(codes []uint32) (arrow.Array, []uint8, error) {
+// Array returns all values, without NULL. It is valid as long as the dictionary.
+func (d *Dictionary) Array() (arrow.Array, error) {
+	if d.array != nil {
+		return d.array, nil
+	}
+	codes := make([]uint32, d.Len())
+	for i := range codes {
+		codes[i] = uint32(i)
+	}
 	var e Entries
 	defer e.Release()
-	node, null := c.chunk.Node, uint32(c.dict.entries)
-	e.reset(node, len(codes), c.mem)
-	e.Len = len(codes)
-	if !allBelow(codes, null) {
-		e.Def = make([]uint8, len(codes))
-		for i, code := range codes {
-			if code != null {
-				e.Def[i] = node.Def
-			}
+	if err := d.Decode(&e, codes, d.column.mem); err != nil {
+		return nil, err
+	}
+	d.array = e.Array(0)
+	return d.array, nil
+}
+
+// Codes returns a code for each entry, or nil if e has no codes. Call it once. The result is valid as long as e is.
+func (e *Entries) Codes() []uint32 {
+	if e.form != Codes {
+		return nil
+	}
+	codes := arrow.GetData[uint32](e.codes.Bytes())[:e.Len]
+	if e.n < e.Len {
+		spread(e, codes)
+		null := uint32(e.dictionary.Len())
+		for i, level := range e.Def {
+			codes[i] |= null & -uint32(oneIf(level != e.node.Def))
 		}
-		codes = slices.DeleteFunc(codes, func(code uint32) bool { return code == null })
 	}
-	if node.Physical != ByteArray {
-		e.n = len(codes)
-		c.gatherFixed(e.buf.Bytes(), codes)
-	} else if len(codes) > 0 {
-		if err := c.copyIndexed(&e, codes); err != nil {
-			return nil, nil, err
+	return codes
+}
+
+// Encoded is like [Entries.Array], but turns codes into a dictionary array with Int32 indexes.
+func (e *Entries) Encoded(slot uint8) (arrow.Array, error) {
+	if e.form != Codes {
+		return e.Array(slot), nil
+	}
+	defer e.Release()
+	distinct, err := e.dictionary.Array()
+	if err != nil {
+		return nil, err
+	}
+	slots := e.slots(slot)
+	if distinct.NullN() > 0 { // callers must see such a null in the entry: see invariant 4
+		var values Entries
+		defer values.Release()
+		if err := e.dictionary.Decode(&values, slots.Codes(), e.mem); err != nil {
+			return nil, err
 		}
+		return values.Array(0), nil
 	}
-	return e.array(c.mem), e.Def, nil
-}
-
-// DecodeRange is like Decode for n consecutive codes.
-func (c *Column) DecodeRange(first, n int) (arrow.Array, []uint8, error) {
-	if w := c.chunk.Node.fixedWidth(); w > 0 && first+n <= c.dict.entries {
-		var e Entries
-		defer e.Release()
-		e.reset(c.chunk.Node, n, c.mem)
-		e.Len, e.n = n, copy(e.buf.Bytes(), c.dict.data[first*w:(first+n)*w])/w
-		return e.array(c.mem), nil, nil
+	spread(&slots, arrow.GetData[uint32](e.codes.Bytes()))
+	valid := slots.validity()
+	if valid != nil {
+		defer valid.Release()
 	}
-	c.scratch = grown(c.scratch[:0], n)
-	for i := range c.scratch {
-		c.scratch[i] = uint32(first + i)
-	}
-	return c.Decode(c.scratch)
-}
-
-// Allocators is an allocator with a second one for buffers that a column overwrites completely, and that Go strings
-// never refer to. These needn't be zero, and may be reused as soon as they are released.
-type Allocators struct {
-	memory.Allocator
-	Reused memory.Allocator
-}
-
-// ReturnsZeros is for [zeroed.Is].
-func (a *Allocators) ReturnsZeros() bool { return zeroed.Is(a.Allocator) }
-
-// reused returns the allocator for numbers and offsets.
-func reused(mem memory.Allocator) memory.Allocator {
-	if both, ok := mem.(*Allocators); ok {
-		return both.Reused
-	}
-	return mem
+	t := &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int32, ValueType: distinct.DataType()}
+	data := array.NewData(t, slots.Len, []*memory.Buffer{valid, e.codes}, nil, slots.Len-slots.n, 0)
+	defer data.Release()
+	data.SetDictionary(distinct.Data())
+	return array.MakeFromData(data), nil
 }

@@ -29,7 +29,7 @@ func TestEveryIndexPastTheDictionaryIsFound(t *testing.T) {
 func TestNullsShowNothingOfAReusedBuffer(t *testing.T) {
 	var e Entries
 	defer e.Release()
-	e.reset(&Node{Physical: Int32, Def: 1}, 4, memory.NewGoAllocator())
+	e.reset(&Node{Physical: Int32, Def: 1}, Values, 4, memory.NewGoAllocator())
 	memory.Set(e.buf.Bytes(), 0xff)
 	e.Len, e.n, e.Def = 4, 1, []uint8{0, 0, 1, 0}
 	e.spread(4)

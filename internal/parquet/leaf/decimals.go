@@ -14,11 +14,11 @@ import (
 )
 
 // decimals converts densely stored values. Values of more than 128 bits become null.
-func (e *Entries) decimals(valid *memory.Buffer, mem memory.Allocator) (values *memory.Buffer, cleared int) {
-	values = memory.NewResizableBuffer(reused(mem))
+func (e *Entries) decimals(valid *memory.Buffer) (values *memory.Buffer, cleared int) {
+	values = memory.NewResizableBuffer(Reused(e.mem))
 	values.Resize(e.Len * arrow.Decimal128SizeBytes)
 	dst := arrow.Decimal128Traits.CastFromBytes(values.Bytes())
-	if longs := e.longs(mem); longs != nil {
+	if longs := e.longs(); longs != nil {
 		defer longs.Release()
 		for i, v := range arrow.GetData[int64](longs.Bytes())[:len(dst)] {
 			dst[i] = decimal128.New(v>>63, uint64(v))
@@ -106,17 +106,17 @@ func BigEndian(b []byte) *big.Int {
 }
 
 // narrowDecimals is like array, but returns a Decimal64 array. It returns nil unless all values are decimals that fit.
-func (e *Entries) narrowDecimals(mem memory.Allocator) arrow.Array {
+func (e *Entries) narrowDecimals() arrow.Array {
 	wide, ok := e.node.ArrowType().(*arrow.Decimal128Type)
 	if !ok {
 		return nil
 	}
-	values := e.longs(mem)
+	values := e.longs()
 	if values == nil {
 		return nil
 	}
 	defer values.Release()
-	valid := e.validity(mem)
+	valid := e.validity()
 	if valid != nil {
 		defer valid.Release()
 	}
@@ -128,7 +128,7 @@ func (e *Entries) narrowDecimals(mem memory.Allocator) arrow.Array {
 }
 
 // longs returns unscaled decimals as an int64 for each entry, or nil if one may not fit. The caller releases them.
-func (e *Entries) longs(mem memory.Allocator) *memory.Buffer {
+func (e *Entries) longs() *memory.Buffer {
 	src, w := e.buf.Bytes(), e.node.fixedWidth()
 	if e.node.Physical == Int64 {
 		e.spread(w)
@@ -138,7 +138,7 @@ func (e *Entries) longs(mem memory.Allocator) *memory.Buffer {
 		e.buf.Retain()
 		return e.buf
 	}
-	values := memory.NewResizableBuffer(reused(mem))
+	values := memory.NewResizableBuffer(Reused(e.mem))
 	values.Resize(e.Len * arrow.Int64SizeBytes)
 	dst := arrow.GetData[int64](values.Bytes())[:e.n]
 	switch {

@@ -96,14 +96,19 @@ func TestDecimalsInEveryPhysicalForm(t *testing.T) {
 			bits := min([]int{63, 64, 127, 128}[round%4], 8*form.width-1)
 			values[rng.IntN(len(values))] = randomDecimal(rng, bits)
 
-			c := onlyColumn(t, form.file(t, values, rng.IntN(2) == 0))
-			c.NarrowDecimals = rng.IntN(3) > 0
-			a, err := c.ReadSlots(new(Entries), len(values), 0)
-			if err != nil {
+			c := onlyColumn(t, Values, form.file(t, values, rng.IntN(2) == 0))
+			var e Entries
+			if err := c.Read(&e, Selection{Entries: len(values)}); err != nil {
 				t.Fatal(err)
 			}
+			narrows := rng.IntN(3) > 0
+			toArray := e.Array
+			if narrows {
+				toArray = e.NarrowArray
+			}
+			a := toArray(0)
 			narrow, isNarrow := a.(*array.Decimal64)
-			if isNarrow != (c.NarrowDecimals && bits < 64 && form.width <= 16) {
+			if isNarrow != (narrows && bits < 64 && form.width <= 16) {
 				t.Errorf("%v: %v have the type %s", form, values, a.DataType())
 			}
 			for i, want := range values {

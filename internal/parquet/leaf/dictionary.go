@@ -39,7 +39,7 @@ func (c *Column) prepareDictionary(h *pageHeader) error {
 		}
 		return nil
 	}
-	if c.dict.usable() || c.levels {
+	if c.dict.usable() || c.form == Levels {
 		return nil
 	}
 	body := c.pages.at
@@ -73,13 +73,16 @@ func (c *Column) loadDictionary(h *pageHeader) error {
 	}
 	c.dict.header = *h
 	c.dict.bodyAt = c.pages.at
+	if c.form == Codes { // they outlast their pages
+		return c.readDictionary(dictionaryPinned)
+	}
 	return c.readDictionary(dictionaryLoaded)
 }
 
 // readDictionary decodes the dictionary in the buffer into which its page is decompressed, and keeps that buffer.
 func (c *Column) readDictionary(status dictionaryStatus) error {
 	c.pages.at = c.dict.bodyAt
-	body, err := c.pages.readBody(&c.dict.header)
+	body, err := c.readBody(&c.dict.header)
 	if err != nil {
 		return err
 	}

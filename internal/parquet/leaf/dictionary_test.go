@@ -47,10 +47,10 @@ func TestPagesReturnToTheDictionary(t *testing.T) {
 			}
 			f := &File{r: bytes.NewReader(data), lim: Limits{}.withDefaults()}
 			chunk := Chunk{Node: node, Entries: int64(len(order)), Bytes: int64(len(data)), codec: CodecSnappy}
-			c := f.Column(chunk, arrowtest.Allocator(t))
+			c := f.Column(chunk, Views, arrowtest.Allocator(t))
 			var e Entries
 			for i, letter := range order {
-				if err := c.Lend(&e, 1); err != nil || string(e.Bytes(0)) != value(letter) {
+				if err := c.Read(&e, Selection{Entries: 1}); err != nil || string(e.Bytes(0)) != value(letter) {
 					t.Errorf("type %d, pages %s: entry %d is wrong: %v", node.Physical, order, i, err)
 				}
 			}

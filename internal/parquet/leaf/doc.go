@@ -2,10 +2,8 @@
 //
 //	tail ── Open ──► File: schema tree, row groups ── Chunks ──► location, null count, minimum and maximum of a leaf
 //	                                                    │
-//	                              pages ── codec ── levels + values ──► Column.ReadArray ──► arrow.Array
-//	                                                                    Column.Read ──► nested columns, entry by entry
-//	                                                                    Column.ReadSlots ──► the same, for scans
-//	                                                                    Column.LendRows ──► the same, for some rows
+//	                              pages ── codec ── levels + values ──► Column.Read ──► Entries ──► arrow.Array
+//	                                                                    of some rows    values, views or codes
 //
 // Arrow's own reader is unsuited for checkpoints: they have hundreds of leaves, of which only a few are needed, deep
 // inside structs. Also, their bytes may be hostile.

@@ -23,14 +23,31 @@ func appendPrinted(texts []string, a arrow.Array) []string {
 	return texts
 }
 
-type slotReader func(c *Column, e *Entries, n int, slot uint8) (arrow.Array, error)
+// readArray returns the next n entries of a flat leaf, and their levels.
+func readArray(c *Column, n int) (arrow.Array, []uint8, error) {
+	var e Entries
+	defer e.Release()
+	if err := c.Read(&e, Selection{Entries: n}); err != nil {
+		return nil, nil, err
+	}
+	return e.Array(0), e.Def, nil
+}
+
+// readEncoded returns the slots of the next n entries, with their dictionary if the column delivers codes.
+func readEncoded(c *Column, n int, slot uint8) (arrow.Array, error) {
+	var e Entries
+	defer e.Release()
+	if err := c.Read(&e, Selection{Entries: n}); err != nil {
+		return nil, err
+	}
+	return e.Encoded(slot)
+}
 
 // printedSlots reads a whole column, and closes it.
-func printedSlots(c *Column, read slotReader, slot uint8) (texts []string, err error) {
+func printedSlots(c *Column, slot uint8) (texts []string, err error) {
 	defer c.Close()
-	var e Entries
 	for c.Done() < c.chunk.Entries {
-		a, err := read(c, &e, 77, slot)
+		a, err := readEncoded(c, 77, slot)
 		if err != nil {
 			return nil, err
 		}
@@ -42,12 +59,13 @@ func printedSlots(c *Column, read slotReader, slot uint8) (texts []string, err e
 // printedRows reads some rows of a column, and closes it.
 func printedRows(c *Column, rows []int64) (texts []string, err error) {
 	defer c.Close()
+	var e Entries
+	defer e.Release()
 	for len(texts) < len(rows) {
-		a, err := c.ReadRows(rows[len(texts):])
-		if err != nil {
+		if err := c.Read(&e, Selection{Rows: rows[len(texts):]}); err != nil {
 			return nil, err
 		}
-		texts = appendPrinted(texts, a)
+		texts = appendPrinted(texts, e.Array(0))
 	}
 	return texts, nil
 }
@@ -86,7 +104,7 @@ func comparePartialReads(t *testing.T, f *File, chunk Chunk) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := printedSlots(f.Column(chunk, mem), (*Column).ReadSlots, 0)
+	all, err := printedSlots(f.Column(chunk, Values, mem), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +115,7 @@ func comparePartialReads(t *testing.T, f *File, chunk Chunk) {
 				want = append(want, all[i])
 			}
 		}
-		got, err := printedSlots(f.Column(chunk, mem), (*Column).ReadEncoded, slot)
+		got, err := printedSlots(f.Column(chunk, Codes, mem), slot)
 		if err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%s from level %d on: got %q, %v, want %q", n, slot, got, err, want)
 		}
@@ -113,25 +131,27 @@ func comparePartialReads(t *testing.T, f *File, chunk Chunk) {
 		rows = append(rows, int64(row))
 		want = append(want, all[row])
 	}
-	if got, err := printedRows(f.Column(chunk, mem), rows); err != nil || !slices.Equal(got, want) {
+	if got, err := printedRows(f.Column(chunk, Values, mem), rows); err != nil || !slices.Equal(got, want) {
 		t.Fatalf("%s in rows %v: got %q, %v, want %q", n, rows, got, err, want)
 	}
 
-	levels := f.Levels(chunk)
+	levels := f.Column(chunk, Levels, nil)
 	defer levels.Close()
 	for some := range slices.Chunk(entries, 77) {
 		want := make([]uint64, (len(some)+63)/64)
 		for i, e := range some {
 			want[i/64] |= uint64(oneIf(e.def == n.Def)) << (i % 64)
 		}
-		if got, err := levels.ReadPresence(len(some)); err != nil || !slices.Equal(got, want) {
+		var e Entries
+		err := levels.Read(&e, Selection{Entries: len(some)})
+		if got := e.Defined(0, e.Len, n.Def); err != nil || !slices.Equal(got, want) {
 			t.Fatalf("presence of %s: got %x, %v, want %x", n, got, err, want)
 		}
 	}
 }
 
 // onlyColumn opens the first chunk of a file.
-func onlyColumn(t *testing.T, data []byte) *Column {
+func onlyColumn(t *testing.T, form Form, data []byte) *Column {
 	t.Helper()
 	f, err := Open(bytes.NewReader(data), int64(len(data)), Limits{})
 	if err != nil {
@@ -141,7 +161,7 @@ func onlyColumn(t *testing.T, data []byte) *Column {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := f.Column(chunks[0], arrowtest.Allocator(t))
+	c := f.Column(chunks[0], form, arrowtest.Allocator(t))
 	t.Cleanup(c.Close)
 	return c
 }
@@ -151,12 +171,11 @@ func TestEncodedArrayEndsWhereTheDictionaryOverflows(t *testing.T) {
 	for i := range values {
 		values[i] = []byte{'v', byte(i / 10)}
 	}
-	c := onlyColumn(t, stringsFile(t, values,
+	c := onlyColumn(t, Codes, stringsFile(t, values,
 		parquet.WithDictionaryPageSizeLimit(200), parquet.WithDataPageSize(20), parquet.WithBatchSize(50)))
-	var e Entries
 	for _, want := range []arrow.Type{arrow.DICTIONARY, arrow.BINARY} {
 		rest := values[c.Done():]
-		a, err := c.ReadEncoded(&e, len(values), 0)
+		a, err := readEncoded(c, len(values), 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,31 +205,26 @@ func readPartially(t testing.TB, f *File, group int, n *Node, mem memory.Allocat
 		return // readOurs has reported this error
 	}
 	chunk := chunks[0]
-	encoded := f.Column(chunk, mem)
+	encoded := f.Column(chunk, Codes, mem)
 	defer encoded.Close()
-	encoded.NarrowDecimals = true
-	var e Entries
 	for range 8 {
-		a, err := encoded.ReadEncoded(&e, 17, min(1, n.Def))
+		a, err := readEncoded(encoded, 17, min(1, n.Def))
 		if err != nil {
 			known(t, err)
 			break
 		}
 		a.Release()
 	}
-	if !n.FlatLeaf() {
-		return
-	}
-	sparse := f.Column(chunk, mem)
-	defer sparse.Close()
-	if a, err := sparse.ReadRows([]int64{1, 2, chunk.Entries - 1}); err != nil {
-		known(t, err)
-	} else {
-		a.Release()
-	}
-	levels := f.Levels(chunk)
-	defer levels.Close()
-	if _, err := levels.ReadPresence(int(chunk.Entries)); err != nil {
-		known(t, err)
+	rows := slices.Compact([]int64{0, 1, max(1, chunk.Entries/2), max(1, chunk.Entries-1)})
+	for _, form := range []Form{Values, Levels} {
+		sparse := f.Column(chunk, form, mem)
+		defer sparse.Close()
+		var e Entries
+		defer e.Release()
+		if err := sparse.Read(&e, Selection{Rows: rows}); err != nil {
+			known(t, err)
+		} else if form == Values {
+			e.NarrowArray(0).Release()
+		}
 	}
 }

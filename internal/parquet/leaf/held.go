@@ -129,9 +129,8 @@ func (f *File) Hold(ctx context.Context, l PageList, reuse Reuse) (*Held, error)
 
 // A readyPage has been read, checked and decompressed.
 type readyPage struct {
-	header      pageHeader // with the body
-	headerBytes int64
-	buffer      *[]byte // has the body of a page that isn't cached; nil for others
+	header pageHeader // with the body
+	buffer *[]byte    // has the body of a page that isn't cached; nil for others
 }
 
 // decompress returns the page with which raw begins. After an error it has no body. The index may be wrong about where
@@ -142,7 +141,7 @@ func (f *File) decompress(raw []byte, codec Codec, uncached bool) *readyPage {
 	if err != nil || h.kind == IndexPage || h.compressed == 0 {
 		return &readyPage{}
 	}
-	page := &readyPage{header: h, headerBytes: p.at}
+	page := &readyPage{header: h}
 	switch {
 	case h.uncompressed > int64(p.maxBytes):
 	case uncached:

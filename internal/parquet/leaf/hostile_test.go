@@ -135,10 +135,10 @@ func TestLimits(t *testing.T) {
 		if err != nil {
 			return 0, 0, err
 		}
-		c := f.Column(chunks[0], memory.DefaultAllocator)
+		c := f.Column(chunks[0], Values, memory.DefaultAllocator)
 		defer c.Close()
 		for {
-			arr, _, err := c.ReadArray(1 << 16)
+			arr, _, err := readArray(c, 1<<16)
 			if err != nil || arr.Len() == 0 {
 				return rows, largest, err
 			}

@@ -213,12 +213,12 @@ func TestLocatedColumnsSkipToTheSameValues(t *testing.T) {
 		t.Fatalf("not located: %v", err)
 	}
 	for row := range int64(len(values)) {
-		c := f.Column(located, memory.DefaultAllocator)
+		c := f.Column(located, Values, memory.DefaultAllocator)
 		if err := c.Skip(row); err != nil {
 			t.Fatalf("row %d: %v", row, err)
 		}
 		var e Entries
-		if err := c.Read(&e, 1); err != nil || e.Len != 1 || (e.Values() == 1) != (values[row] != nil) ||
+		if err := c.Read(&e, Selection{Entries: 1}); err != nil || e.Len != 1 || (e.Values() == 1) != (values[row] != nil) ||
 			e.Values() == 1 && e.Bits(0) != *values[row] {
 			t.Fatalf("row %d: %d entries, %v", row, e.Len, err)
 		}
@@ -229,7 +229,7 @@ func TestLocatedColumnsSkipToTheSameValues(t *testing.T) {
 	wrong.pages = slices.Clone(located.pages)
 	wrong.pages[3].First++ // as if page 2 had one row more
 	wrong.pages[2].Rows++
-	c := f.Column(wrong, memory.DefaultAllocator)
+	c := f.Column(wrong, Values, memory.DefaultAllocator)
 	defer c.Close()
 	if err := c.Skip(wrong.pages[2].First + 1); !errors.Is(err, ErrIndex) {
 		t.Errorf("a wrong index: %v", err)

@@ -39,12 +39,12 @@ func readOurs(f *File, group, leaf, run int, mem memory.Allocator) (entries []en
 	if err != nil {
 		return nil, err
 	}
-	c := f.Column(chunks[0], mem)
+	c := f.Column(chunks[0], Values, mem)
 	defer c.Close()
 	var e Entries
 	defer e.Release()
 	for {
-		if err := c.Read(&e, run); err != nil {
+		if err := c.Read(&e, Selection{Entries: run}); err != nil {
 			return nil, err
 		}
 		if e.Len == 0 {
@@ -232,7 +232,7 @@ func compareLevels(t *testing.T, f *File, group int, n *Node, run int, want []en
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := f.Levels(chunks[0])
+	c := f.Column(chunks[0], Levels, nil)
 	defer c.Close()
 	var e Entries
 	for at := 0; at < len(want); at += e.Len {
@@ -242,7 +242,7 @@ func compareLevels(t *testing.T, f *File, group int, n *Node, run int, want []en
 			}
 			at++
 		}
-		if err := c.Lend(&e, run); err != nil {
+		if err := c.Read(&e, Selection{Entries: run}); err != nil {
 			t.Fatalf("row group %d, %s: levels: %v", group, n, err)
 		}
 		for i := range e.Len {
@@ -491,9 +491,9 @@ func TestReadArray(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c := f.Column(chunks[0], mem)
+			c := f.Column(chunks[0], Values, mem)
 			for at := 0; at < len(want); {
-				arr, defs, err := c.ReadArray(77)
+				arr, defs, err := readArray(c, 77)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -545,12 +545,12 @@ func checkSkips(t *testing.T, f *File, group int, n *Node) {
 	mem := arrowtest.Allocator(t)
 	chunks, _ := f.Chunks(group, n)
 	read := func(skip, entries int) arrow.Array {
-		c := f.Column(chunks[0], mem)
+		c := f.Column(chunks[0], Values, mem)
 		defer c.Close()
 		if err := c.Skip(int64(skip)); err != nil {
 			t.Fatalf("%s: %v", n, err)
 		}
-		values, _, err := c.ReadArray(entries)
+		values, _, err := readArray(c, entries)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -611,11 +611,11 @@ func readLevels(t testing.TB, f *File, group int, n *Node) {
 	if err != nil {
 		return // readOurs has reported this error
 	}
-	c := f.Levels(chunks[0])
+	c := f.Column(chunks[0], Levels, nil)
 	defer c.Close()
 	var e Entries
 	for err == nil && c.Done() < chunks[0].Entries {
-		err = c.Lend(&e, 1<<10)
+		err = c.Read(&e, Selection{Entries: 1 << 10})
 	}
 	if err != nil {
 		known(t, err)

@@ -9,6 +9,7 @@ import (
 // A pageHeader is parquet.thrift's PageHeader of any kind.
 type pageHeader struct {
 	kind                     PageKind
+	size                     int64 // of the header itself
 	uncompressed, compressed int64
 	crc                      int64
 	hasCRC                   bool
@@ -213,8 +214,8 @@ func (p *pages) header(ahead int) (pageHeader, error) {
 	if p.at >= p.end {
 		return pageHeader{}, io.EOF
 	}
-	if page := p.ready[p.at]; page != nil && page.headerBytes+page.header.compressed <= p.end-p.at {
-		p.at += page.headerBytes
+	if page := p.ready[p.at]; page != nil && page.header.size+page.header.compressed <= p.end-p.at {
+		p.at += page.header.size
 		return page.header, nil
 	}
 	for size := headerBytes; ; size *= 4 {
@@ -239,7 +240,8 @@ func (p *pages) header(ahead int) (pageHeader, error) {
 			(h.defBytes < 0 || h.repBytes < 0 || h.defBytes+h.repBytes > min(h.compressed, h.uncompressed)):
 			return h, corrupt("levels of %d and %d bytes in a page of %d", h.repBytes, h.defBytes, h.compressed)
 		}
-		p.at += int64(w.pos)
+		h.size = int64(w.pos)
+		p.at += h.size
 		return h, nil
 	}
 }

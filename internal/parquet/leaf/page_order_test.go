@@ -46,12 +46,12 @@ func TestEmptyPageIsNoDamage(t *testing.T) {
 	if err := f.LocateByHeaders(&c, math.MaxInt64); err != nil || c.Pages() != 2 {
 		t.Fatalf("%d pages: %v", c.Pages(), err)
 	}
-	column := f.Column(c, memory.DefaultAllocator)
+	column := f.Column(c, Views, memory.DefaultAllocator)
 	defer column.Close()
 	var e Entries
 	defer e.Release()
 	for _, want := range []string{"a", "b"} {
-		if err := column.Lend(&e, 1); err != nil {
+		if err := column.Read(&e, Selection{Entries: 1}); err != nil {
 			t.Fatal(err)
 		}
 		if got := string(e.Bytes(0)); got != want {

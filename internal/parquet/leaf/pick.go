@@ -17,8 +17,8 @@ import (
 // errUnusual means that a chunk needs a Column.
 var errUnusual = errors.New("the rows can't be picked")
 
-// Pick returns a column that has only some rows of a chunk. The rows must ascend, without repeats. If it returns nil
-// and no error, use [File.Column]. An error means that reading failed.
+// Pick returns a column of Views that has only some rows of a chunk. The rows must ascend, without repeats. If it
+// returns nil and no error, use [File.Column]. An error means that reading failed.
 func (f *File) Pick(c *Chunk, rows []int64, mem memory.Allocator) (*Column, error) {
 	if !c.canPick() {
 		return nil, nil
@@ -39,7 +39,8 @@ func (f *File) Pick(c *Chunk, rows []int64, mem memory.Allocator) (*Column, erro
 		return nil, err
 	}
 	picked := File{lim: f.lim, ready: map[int64]*readyPage{0: {header: page}}}
-	return picked.Column(Chunk{Node: c.Node, Group: c.Group, Entries: page.entries, Bytes: page.compressed}, mem), nil
+	chunk := Chunk{Node: c.Node, Group: c.Group, Entries: page.entries, Bytes: page.compressed}
+	return picked.Column(chunk, Views, mem), nil
 }
 
 // canPick reports whether each row has one entry, whose value takes whole bytes.

@@ -116,7 +116,7 @@ func (p *pickable) pick(mem memory.Allocator, data []byte, rows ...int64) (value
 	defer e.Release()
 	values = make([][]byte, len(rows))
 	for i := range rows {
-		if err := c.Lend(&e, 1); err != nil {
+		if err := c.Read(&e, Selection{Entries: 1}); err != nil {
 			return nil, err
 		}
 		if e.Values() > 0 {

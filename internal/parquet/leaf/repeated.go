@@ -86,7 +86,7 @@ func (c *Column) SkipTo(row int64) error {
 		if c.begun == 0 && !c.atRow() {
 			return corrupt("a row begins inside a list")
 		}
-		entries, rows, err := c.measure(row - c.begun)
+		entries, rows, err := c.measure(row-c.begun, c.left)
 		switch {
 		case err != nil:
 			return err
@@ -105,17 +105,18 @@ func (c *Column) SkipTo(row int64) error {
 // atRow reports whether the next entry of the current page begins a row. It returns true if the page has no entry left
 // or invalid levels, which is an error later.
 func (c *Column) atRow() bool {
-	entries, _, _ := c.measure(0)
-	return entries == 0
+	reps := c.reps
+	rows, err := reps.count(1, 0, c.chunk.Node.Rep)
+	return c.left == 0 || err != nil || rows == 1
 }
 
-// measure counts the next entries of the current page, up to the one that begins more than the given number of rows.
-// It also returns how many rows begin among them. It consumes nothing.
-func (c *Column) measure(most int64) (entries int, rows int64, err error) {
+// measure counts up to n of the next entries of the current page. It stops at the one that begins more than the given
+// number of rows. It also returns how many rows begin among them. It consumes nothing.
+func (c *Column) measure(most int64, n int) (entries int, rows int64, err error) {
 	reps := c.reps
-	for trial := 1 << 10; trial > 0 && entries < c.left; {
+	for trial := 1 << 10; trial > 0 && entries < n; {
 		// An entry begins at most one row, so only a longer step than most-rows can go too far.
-		step := int(min(int64(c.left-entries), max(int64(trial), most-rows)))
+		step := int(min(int64(n-entries), max(int64(trial), most-rows)))
 		after := reps
 		begun, err := after.count(step, 0, c.chunk.Node.Rep)
 		if err != nil {
@@ -136,7 +137,7 @@ func (c *Column) measure(most int64) (entries int, rows int64, err error) {
 // index says.
 func (c *Column) checkRows() error {
 	page := c.chunk.pageOf(c.begun)
-	_, rows, err := c.measure(math.MaxInt64)
+	_, rows, err := c.measure(math.MaxInt64, c.left)
 	if err != nil {
 		return err
 	}

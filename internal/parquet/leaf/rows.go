@@ -7,74 +7,36 @@ import (
 	"slices"
 )
 
-// This file reads many scattered rows at once. It decodes the levels of a run of entries, finds the wanted entries and
-// their values by counting, and drops the rest. For a few rows of large pages, [File.Pick] is faster.
+// This file finds the wanted entries of a run, and their values, by counting.
 
-// LendRows is like [Column.Lend], but keeps only the entries of some rows, and sets e.Rows. The rows are counted in the
-// row group, and ascend without repeats. e may share their memory. It passes at most n entries, so e may be empty: call
-// [Column.SkipTo] first.
-func (c *Column) LendRows(e *Entries, n int, rows []int64) error {
-	if err := c.needEntries(); err != nil {
-		return err
-	}
-	node := c.chunk.Node
-	n, err := c.prepareValues(c.fitRun(min(n, c.left)))
-	if err != nil {
-		return err
-	}
-	first := c.Begun()
-	if flat := rowsWithin(rows, first, n); node.Rep == 0 && len(flat) > 0 { // skipping the rest is faster
-		n = int(flat[len(flat)-1]-first) + 1
-	}
-	e.lends = node.Physical == ByteArray
-	e.reset(node, n, c.mem)
-	if n == 0 {
-		return nil
-	}
-	values, err := c.readLevels(e, n)
-	if err != nil {
-		return err
-	}
-	c.left -= n
-	c.done += int64(n)
-	if c.Begun()-first == int64(n) {
-		e.Rows = rowsWithin(rows, first, n)
-		if len(e.Rows) == n || c.dropOnlyNulls(e, first, values) {
-			e.Len = len(e.Rows)
-			return c.readValues(e, values)
-		}
-		c.places = placeRows(c.places[:0], e.Rows, first)
-	} else { // the first entries may continue the row before
-		c.places = e.placeEntries(c.places[:0], rowsWithin(rows, first-1, n+1), first-1)
-	}
-	e.Len = len(c.places)
-	return c.readSomeValues(e, values, c.keepLevels(e, c.places))
+// places are ascending positions in a run. The zero value has all positions.
+type places struct {
+	list  []int64 // each is a position plus first, so that a list of rows can serve without a copy
+	first int64
 }
 
-// dropOnlyNulls keeps the levels of e.Rows if these rows have all values of a flat run, and reports whether they do. In
-// a checkpoint, that is so for each field of all adds, whatever actions are between them.
-func (c *Column) dropOnlyNulls(e *Entries, first int64, values int) bool {
-	if e.node.Rep > 0 || len(e.Def) == 0 || len(e.Rows) < values {
-		return false
+// count returns the number of places in a run of length n.
+func (p places) count(n int) int {
+	if p.list == nil {
+		return n
 	}
-	c.levelBuffer = grown(c.levelBuffer[:0], len(e.Rows))
-	kept := c.levelBuffer
-	for i, row := range e.Rows {
-		kept[i] = e.Def[row-first]
-	}
-	if bytes.Count(kept, []byte{e.node.Def}) < values {
-		return false
-	}
-	e.Def = append(e.Def[:0], kept...)
-	return true
+	return len(p.list)
 }
 
-// Begun returns the number of rows that begin among the entries that were read or skipped.
-func (c *Column) Begun() int64 {
-	if c.chunk.Node.Rep == 0 {
-		return c.done
+// choose returns the places of some rows among the n entries whose levels were read last. The first entry belongs to
+// one of the rows. first is the number of rows that began before that entry.
+func (c *Column) choose(e *Entries, first int64, n int, rows []int64) places {
+	begun := int(c.Begun() - first)
+	wanted := rowsWithin(rows, first, begun)
+	switch {
+	case begun == n: // each entry begins a row
+		e.Rows = wanted
+		return places{list: wanted, first: first}
+	case len(wanted) == begun && c.form != Views:
+		return places{}
 	}
-	return c.begun
+	c.places = e.placeEntries(c.places[:0], rowsWithin(rows, first-1, begun+1), first-1)
+	return places{list: c.places}
 }
 
 // rowsWithin returns the part of some ascending rows that lies among the n rows from first on.
@@ -85,25 +47,17 @@ func rowsWithin(rows []int64, first int64, n int) []int64 {
 	return rows[:to]
 }
 
-// placeRows appends the places of some rows in a run that has one entry for each row from first on.
-func placeRows(places []int32, rows []int64, first int64) []int32 {
-	for _, row := range rows {
-		places = append(places, int32(row-first))
-	}
-	return places
-}
-
-// placeEntries is like placeRows, for any run of a repeated leaf. row is the last one that begins before the run.
-// It sets e.Rows.
-func (e *Entries) placeEntries(places []int32, rows []int64, row int64) []int32 {
+// placeEntries appends the places of some rows in the last run of a repeated leaf. row is the last one that begins
+// before the run. It sets e.Rows.
+func (e *Entries) placeEntries(places, rows []int64, row int64) []int64 {
 	e.ownRows = e.ownRows[:0]
-	for place, level := range e.Rep {
+	for place, level := range e.Rep[e.Len:] {
 		row += int64(oneIf(level == 0))
 		if len(rows) > 0 && rows[0] < row {
 			rows = rows[1:]
 		}
 		if len(rows) > 0 && rows[0] == row {
-			places = append(places, int32(place))
+			places = append(places, int64(place))
 			e.ownRows = append(e.ownRows, row)
 		}
 	}
@@ -111,130 +65,46 @@ func (e *Entries) placeEntries(places []int32, rows []int64, row int64) []int32 
 	return places
 }
 
-// keepLevels drops the levels that aren't at some places. It returns the places of the remaining entries' values among
-// all values, and overwrites its argument for that.
-func (c *Column) keepLevels(e *Entries, places []int32) []int32 {
+// keepLevels drops the levels of the last run that aren't at some places. It returns the places of the remaining
+// entries' values among the given number of values of the run.
+func (c *Column) keepLevels(e *Entries, entries places, values int) places {
 	if len(e.Rep) > 0 {
-		e.Rep = keepAt(e.Rep, places)
+		e.Rep = keepAt(e.Rep, e.Len, entries)
 	}
 	if len(e.Def) == 0 {
-		return places
+		return entries
 	}
-	words := (len(e.Def) + 63) / 64
-	c.levelBuffer = grown(c.levelBuffer[:0], 8*words)
-	c.scratch = grown(c.scratch[:0], words)
-	hasValue := c.levelBuffer
-	valuesBefore := c.scratch // each word of hasValue
-	markLevels(hasValue, e.Def, e.node.Def)
+	words := (len(e.Def) - e.Len + 63) / 64
+	c.bits = grown(c.bits[:0], 8*words)
+	hasValue := c.bits
+	markLevels(hasValue, e.Def[e.Len:], e.node.Def)
+	e.Def = keepAt(e.Def, e.Len, entries)
+	if bytes.Count(e.Def[e.Len:], []byte{e.node.Def}) == values { // as for the adds of a checkpoint
+		return places{}
+	}
+
+	c.starts = grown(c.starts[:0], words)
+	valuesBefore := c.starts // each word of hasValue
 	total := 0
 	for w := range valuesBefore {
 		valuesBefore[w] = uint32(total)
 		total += bits.OnesCount64(binary.LittleEndian.Uint64(hasValue[8*w:]))
 	}
-	e.Def = keepAt(e.Def, places)
+	c.places = grown(c.places[:0], len(entries.list)) // they may be the list, but nothing is overwritten early
+	kept := c.places
 	n := 0
-	for _, place := range places { // NULLs are random, so a branch would often be mispredicted
-		w, bit := uint(place)/64, uint(place)%64
+	for _, at := range entries.list { // NULLs are random, so a branch would often be mispredicted
+		place := uint(at - entries.first)
+		w, bit := place/64, place%64
 		word := binary.LittleEndian.Uint64(hasValue[8*w : 8*w+8])
-		places[n] = int32(valuesBefore[w]) + int32(bits.OnesCount64(word&(1<<bit-1)))
+		kept[n] = int64(valuesBefore[w]) + int64(bits.OnesCount64(word&(1<<bit-1)))
 		n += int(word >> bit & 1)
 	}
-	return places[:n]
+	return places{list: kept[:n]}
 }
 
-// keepAt moves the elements at some ascending places to the front, and returns them.
-func keepAt[T any](s []T, places []int32) []T {
-	for i, place := range places {
-		s[i] = s[place]
-	}
-	return s[:len(places)]
-}
-
-// readSomeValues passes n values of the current page, and gives e the ones at some ascending places.
-func (c *Column) readSomeValues(e *Entries, n int, places []int32) error {
-	switch {
-	case len(places) == 0 || c.levels:
-		return c.skipValues(n)
-	case len(places) == n:
-		return c.readValues(e, n)
-	case !e.lends && !c.indexed:
-		return c.copySomePlain(e, n, places)
-	}
-	if err := c.beginValues(n); err != nil {
-		return err
-	}
-	e.n = len(places)
-	if !c.indexed {
-		return c.lendSomePlain(e, n, places)
-	}
-	indexes, err := c.readSomeIndexes(n, places)
-	if err != nil {
-		return err
-	}
-	if e.lends {
-		c.lendIndexed(e, indexes)
-	} else {
-		c.gatherFixed(e.buf.Bytes()[:e.n*e.node.fixedWidth()], indexes)
-	}
-	return nil
-}
-
-// readSomeIndexes passes n indexes into the dictionary, and returns the ones at some places.
-func (c *Column) readSomeIndexes(n int, places []int32) ([]uint32, error) {
-	if c.indexes.run >= n { // all are the same
-		c.indexes.run -= n - len(places)
-		return c.readIndexes(len(places))
-	}
-	indexes, err := c.readIndexes(n)
-	return keepAt(indexes, places), err
-}
-
-// copySomePlain is readSomeValues for values of a fixed width without a dictionary.
-func (c *Column) copySomePlain(e *Entries, n int, places []int32) error {
-	if err := c.readValues(e, n); err != nil {
-		return err
-	}
-	values := e.buf.Bytes()
-	width := e.node.fixedWidth()
-	for i, place := range places {
-		copy(values[i*width:][:width], values[int(place)*width:])
-	}
-	e.n = len(places)
-	return nil
-}
-
-// lendSomePlain is readSomeValues for byte arrays without a dictionary.
-func (c *Column) lendSomePlain(e *Entries, n int, places []int32) error {
-	c.scratch = grown(c.scratch[:0], n+1)
-	starts := c.scratch
-	if err := findByteArrays(starts, c.values); err != nil {
-		return err
-	}
-	e.views = grown(e.views, len(places))
-	for i, place := range places {
-		e.views[i] = c.values[starts[place]+lengthBytes : starts[place+1]]
-	}
-	c.values = c.values[starts[n]:]
-	return nil
-}
-
-// findByteArrays fills starts with the offsets of the first PLAIN byte arrays in src, and with the end of the last one.
-func findByteArrays(starts []uint32, src []byte) error {
-	starts[0] = 0
-	at := 0
-	for i := 1; i < len(starts); {
-		if !hasByteArray(src[at:]) {
-			_, _, err := byteArray(src[at:])
-			return err
-		}
-		// Most paths are as long as the one before. In this loop, no load has to wait for the length before it.
-		length := binary.LittleEndian.Uint32(src[at:])
-		step := lengthBytes + int(length)
-		for i < len(starts) && step <= len(src)-at && binary.LittleEndian.Uint32(src[at:]) == length {
-			at += step
-			starts[i] = uint32(at)
-			i++
-		}
-	}
-	return nil
+// keepAt drops the elements of s[from:] that aren't at some places.
+func keepAt[T any](s []T, from int, p places) []T {
+	gather(s[from:], s[from:], p.list, p.first)
+	return s[:from+len(p.list)]
 }

@@ -19,17 +19,14 @@ type rowEntry struct {
 }
 
 // lendRows returns the entries of some rows, which are at least one.
-func lendRows(f *File, chunk Chunk, run int, rows []int64, mem memory.Allocator) (got []rowEntry, err error) {
-	c := f.Column(chunk, mem)
+func lendRows(f *File, chunk Chunk, rows []int64, mem memory.Allocator) (got []rowEntry, err error) {
+	c := f.Column(chunk, Views, mem)
 	defer c.Close()
 	var e Entries
 	defer e.Release()
-	if err := c.SkipTo(rows[0]); err != nil {
-		return nil, err
-	}
-	for c.Done() < chunk.Entries {
-		if err := c.LendRows(&e, run, rows); err != nil {
-			return nil, err
+	for {
+		if err := c.Read(&e, Selection{Rows: rows}); err != nil || e.Len == 0 {
+			return got, err
 		}
 		entries, err := appendEntries(nil, &e)
 		if err != nil {
@@ -39,14 +36,13 @@ func lendRows(f *File, chunk Chunk, run int, rows []int64, mem memory.Allocator)
 			got = append(got, rowEntry{x, e.Rows[i]})
 		}
 	}
-	return got, nil
 }
 
 // readSomeRows reads scattered rows of a leaf that may be damaged.
 func readSomeRows(t testing.TB, f *File, group int, n *Node, mem memory.Allocator) {
 	chunks, err := f.Chunks(group, n)
 	if err == nil {
-		_, err = lendRows(f, chunks[0], 1<<10, []int64{0, 2, 3, 9, 70}, mem)
+		_, err = lendRows(f, chunks[0], []int64{0, 2, 3, 9, 70}, mem)
 	}
 	if err != nil {
 		known(t, err)
@@ -85,7 +81,7 @@ func firstChunks(t *testing.T, data []byte) (*File, []Chunk) {
 	return f, chunks
 }
 
-func TestLendRowsKeepsTheWantedEntries(t *testing.T) {
+func TestViewsOfRowsHaveTheWantedEntries(t *testing.T) {
 	for name, props := range writers() {
 		t.Run(name, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, 2))
@@ -98,7 +94,7 @@ func TestLendRowsKeepsTheWantedEntries(t *testing.T) {
 					for row := rng.Int64N(f.GroupRows(0)); row < f.GroupRows(0); row += 1 + rng.Int64N(gap) {
 						rows = append(rows, row)
 					}
-					got, err := lendRows(f, chunk, 1<<rng.IntN(12), rows, mem)
+					got, err := lendRows(f, chunk, rows, mem)
 					if want := entriesOfRows(t, f, chunk, rows); err != nil || !slices.Equal(got, want) {
 						t.Errorf("%s, gap %d: %d entries, want %d: %v", chunk.Node, gap, len(got), len(want), err)
 					}
@@ -141,17 +137,17 @@ func checkRowsWithAllValues(t *testing.T, f *File, chunk Chunk) {
 			rows = append(rows, int64(row))
 		}
 	}
-	got, err := lendRows(f, chunk, 100, rows, mem)
+	got, err := lendRows(f, chunk, rows, mem)
 	if want := entriesOfRows(t, f, chunk, rows); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%s: %d entries, want %d: %v", chunk.Node, len(got), len(want), err)
 	}
 
-	c := f.Column(chunk, mem)
+	c := f.Column(chunk, Views, mem)
 	defer c.Close()
 	c.places = nil // an earlier column may have left its buffer
 	var e Entries
 	defer e.Release()
-	if err := c.LendRows(&e, 100, rows); err != nil {
+	if err := c.Read(&e, Selection{Rows: rows}); err != nil {
 		t.Fatal(err)
 	}
 	if len(c.places) > 0 || &e.Rows[0] != &rows[0] {
@@ -168,7 +164,7 @@ func TestRowsWithoutAnIndexAreCountedOnce(t *testing.T) {
 	rows := []int64{f.GroupRows(0) - 20, f.GroupRows(0) - 1}
 	want := entriesOfRows(t, f, chunk, rows)
 	for reader := range 2 {
-		got, err := lendRows(f, chunk, 100, rows, memory.DefaultAllocator)
+		got, err := lendRows(f, chunk, rows, memory.DefaultAllocator)
 		if err != nil || !slices.Equal(got, want) {
 			t.Fatalf("reader %d: got %v, want %v: %v", reader, got, want, err)
 		}

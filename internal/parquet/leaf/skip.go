@@ -1,7 +1,6 @@
 package leaf
 
 import (
-	"encoding/binary"
 	"fmt"
 )
 
@@ -17,7 +16,7 @@ func (c *Column) Skip(n int64) error {
 			c.done += int64(c.left)
 			c.left = 0
 		case c.left > 0:
-			skipped, err := c.skipInPage(int(n))
+			skipped, err := c.skipInPage(int(min(n, runEntries)))
 			if err != nil {
 				return err
 			}
@@ -72,7 +71,7 @@ func (c *Column) skipInPage(n int) (int, error) {
 
 // skipValues skips n values of the current page.
 func (c *Column) skipValues(n int) error {
-	if n == 0 || c.levels {
+	if n == 0 || c.form == Levels {
 		return nil
 	}
 	if err := c.beginValues(n); err != nil {
@@ -85,15 +84,8 @@ func (c *Column) skipValues(n int) error {
 	case node.Physical == Boolean:
 		c.bit += n // the next read checks the bounds
 	case node.Physical == ByteArray:
-		rest := c.values
-		for range n {
-			if !hasByteArray(rest) {
-				_, _, err := byteArray(rest)
-				return err
-			}
-			rest = rest[4+binary.LittleEndian.Uint32(rest):]
-		}
-		c.values = rest
+		_, err := c.passByteArrays(n)
+		return err
 	default:
 		size := int64(n) * int64(node.fixedWidth())
 		if size > int64(len(c.values)) {

@@ -6,21 +6,23 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// ReadSlots reads the next entries like Read, and returns the values of a nested column. The array has an element for
-// each entry whose definition level is at least slot, and lacks the others, which stand for NULL or empty lists. e
-// keeps the levels of all entries. The caller releases the array.
-func (c *Column) ReadSlots(e *Entries, n int, slot uint8) (arrow.Array, error) {
-	defer e.Release() // the array takes the buffers over
-	if err := c.Read(e, n); err != nil {
-		return nil, err
-	}
+// Array moves Values into an array of the leaf's ArrowType. The array has an element for each entry whose definition
+// level is at least slot, and lacks the others, which stand for NULL or empty lists. e keeps the levels of all entries.
+// The caller releases the array.
+func (e *Entries) Array(slot uint8) arrow.Array {
+	defer e.Release()
 	slots := e.slots(slot)
-	if c.NarrowDecimals {
-		if a := slots.narrowDecimals(c.mem); a != nil {
-			return a, nil
-		}
+	return slots.array()
+}
+
+// NarrowArray is like Array, but returns decimals as Decimal64 if all fit 64 bits.
+func (e *Entries) NarrowArray(slot uint8) arrow.Array {
+	defer e.Release()
+	slots := e.slots(slot)
+	if narrow := slots.narrowDecimals(); narrow != nil {
+		return narrow
 	}
-	return slots.array(c.mem), nil
+	return slots.array()
 }
 
 // slots returns the entries whose definition level is at least slot. They share the values of e.

@@ -122,8 +122,8 @@ func (s section) in(data []byte, offset int64) []byte {
 }
 
 // Column returns a reader for a chunk. It reads from the file only after [File.WithoutPages].
-func (g *StoredGroup) Column(leaf int, mem memory.Allocator) *Column {
-	return g.file.Column(g.Chunks[leaf].Chunk, mem)
+func (g *StoredGroup) Column(leaf int, form Form, mem memory.Allocator) *Column {
+	return g.file.Column(g.Chunks[leaf].Chunk, form, mem)
 }
 
 // Nulls returns the number of rows in which a node, or a struct around it, is NULL. The node must not be inside a list.
@@ -145,12 +145,12 @@ func (g *StoredGroup) Nulls(n *Node, drop []bool) (nulls int64, _ error) {
 	if chunk.Nulls == 0 || first == n && chunk.Nulls > 0 && drop == nil {
 		return chunk.Nulls, nil
 	}
-	column := g.Column(first.Leaf, memory.DefaultAllocator)
+	column := g.Column(first.Leaf, Levels, nil)
 	defer column.Close()
 	var e Entries
 	defer e.Release()
 	for row := 0; column.Done() < chunk.Entries; {
-		if err := column.Lend(&e, 1<<12); err != nil {
+		if err := column.Read(&e, Selection{Entries: runEntries}); err != nil {
 			return 0, &ChunkError{first, err}
 		}
 		for i := range e.Len {
@@ -166,7 +166,7 @@ func (g *StoredGroup) Nulls(n *Node, drop []bool) (nulls int64, _ error) {
 	return nulls, nil
 }
 
-// Buffers returns the bytes of all values, and for a ByteArray their offsets. The entries must come from Read.
+// Buffers returns the bytes of all values, and for a ByteArray their offsets. The entries must have Values.
 func (e *Entries) Buffers() (values []byte, offsets []int32) {
 	if e.node.Physical != ByteArray {
 		return e.buf.Bytes(), nil

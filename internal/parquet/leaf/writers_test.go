@@ -49,7 +49,8 @@ func TestFooterThatCountsNoRows(t *testing.T) {
 func TestPagesOfOnlyNulls(t *testing.T) {
 	const entries = 3
 	read := func(node *Node, encoding Encoding, level byte, values []byte) error {
-		c := (&File{lim: Limits{}.withDefaults()}).Column(Chunk{Node: node, Entries: entries}, arrowtest.Allocator(t))
+		f := &File{lim: Limits{}.withDefaults()}
+		c := f.Column(Chunk{Node: node, Entries: entries}, Values, arrowtest.Allocator(t))
 		defer c.Close()
 		body := append([]byte{entries << 1, level}, values...)
 		header := &pageHeader{kind: DataPageV2, entries: entries, encoding: encoding, defBytes: 2, body: body}
@@ -58,7 +59,7 @@ func TestPagesOfOnlyNulls(t *testing.T) {
 		}
 		var e Entries
 		defer e.Release()
-		return c.Read(&e, entries)
+		return c.Read(&e, Selection{Entries: entries})
 	}
 	for encoding, node := range map[Encoding]*Node{
 		EncodingPlain: {Physical: Int64}, EncodingRLE: {Physical: Boolean}, EncodingRLEDictionary: {Physical: Int64},
@@ -92,13 +93,13 @@ func TestPrefixesThatExpandBeyondThePageLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, read := range []func(*Column, *Entries, int) error{(*Column).Read, (*Column).Lend} {
-		c := f.Column(chunks[0], arrowtest.Allocator(t))
+	for _, form := range []Form{Values, Views} {
+		c := f.Column(chunks[0], form, arrowtest.Allocator(t))
 		defer c.Close()
 		var e Entries
 		defer e.Release()
 		for rest := values; len(rest) > 0; rest = values[c.Done():] {
-			if err := read(c, &e, len(rest)); err != nil || e.Len == 0 || e.Len > 10 {
+			if err := c.Read(&e, Selection{Entries: len(rest)}); err != nil || e.Len == 0 || e.Len > 10 {
 				t.Fatalf("%d entries at once, %v", e.Len, err)
 			}
 			for i := range e.Len {

@@ -150,9 +150,12 @@ func TestWrongEncodingStatisticsOfAFooterAreIgnored(t *testing.T) {
 	must(t, err)
 	chunks, err := parsed.Chunks(0, parsed.Leaves[1])
 	must(t, err)
-	column := parsed.Column(chunks[0], memory.DefaultAllocator)
+	column := parsed.Column(chunks[0], leaf.Codes, memory.DefaultAllocator)
 	defer column.Close()
-	if err := column.ReadCodes(5000); !chunks[0].Coded() || !errors.Is(err, leaf.ErrIndex) {
+	var e leaf.Entries
+	defer e.Release()
+	err = column.Read(&e, leaf.Selection{Rows: []int64{4999}})
+	if err != nil || !chunks[0].Coded() || e.Codes() != nil {
 		t.Fatalf("the footer isn't wrong about column i: %v", err)
 	}
 	must(t, store.Put(t.Context(), files[0].Path, data))

@@ -3,6 +3,7 @@ package scan
 import (
 	"context"
 	"io"
+	"iter"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -35,6 +36,7 @@ type task struct {
 	whole *datacolumn.Plan // for all columns that are still needed
 	lease *budget.Lease
 	held  *leaf.Held // may be nil
+	sent  int64      // rows
 
 	hasDecoder bool // it holds one of run.decoders
 }
@@ -131,52 +133,76 @@ func (t *task) fail(err error) {
 // read sends the rows that match to the reader.
 func (t *task) read() error {
 	t.rows.expand(t.file.data)
-	if err := t.fetchMatches(); err != nil {
-		return err
-	}
-	if t.run.Ordered {
-		<-t.previous
-	}
-	if t.rows.Count() == 0 {
-		return nil
-	}
-	return t.compute(t.decode)
-}
-
-// fetchMatches finds the rows that match, and fetches their pages.
-func (t *task) fetchMatches() error {
+	defer t.run.count(func(s *Stats) { s.Bytes += t.rows.Bytes })
 	if !t.file.filters {
-		return t.fetch(t.whole)
+		return t.fetchAndSend(t.file.reader.Read)
 	}
-	first, err := t.plan(t.file.search.Columns(), t.rows.runs)
+	tested, err := t.plan(t.file.search.Columns(), t.rows.runs)
 	if err != nil {
 		return err
 	}
-	together := t.fetchesTogether(first)
+	if !t.readsOnce(tested) {
+		return t.filterFirst(tested)
+	}
+	t.run.count(func(s *Stats) { s.Pages.add(tested.Needed, tested.Skipped) })
+	defer func() { t.countMatches(t.sent) }()
+	return t.fetchAndSend(t.file.reader.ReadMatches)
+}
+
+// readsOnce reports whether the rows are filtered while the result is decoded, given the plan of the filter. Otherwise
+// the filter has a pass of its own, and the result decodes a column of both again, for the matches.
+func (t *task) readsOnce(tested *datacolumn.Plan) bool {
+	switch {
+	case t.run.Limit > 0: // it tries a few rows first
+		return false
+	case t.run.Ordered && t.run.Workers > 1 && !t.isNext(): // it can filter, while another row group sends
+		return false
+	case t.whole.Few: // the pages are decompressed only once anyway
+		return false
+	case t.file.parquet.Near():
+		return true
+	}
+	// The headers of skipped pages would take further requests.
+	return tested.Skipped == 0 && (t.fetchesTogether(tested) || t.whole.Bytes == tested.Bytes)
+}
+
+// isNext reports whether the row group before this one has ended.
+func (t *task) isNext() bool {
+	select {
+	case <-t.previous:
+		return true
+	default:
+		return false
+	}
+}
+
+// filterFirst finds all matches, given the plan of the filter, and then sends them.
+func (t *task) filterFirst(tested *datacolumn.Plan) (err error) {
+	together := t.fetchesTogether(tested)
 	if together {
 		err = t.filter(t.whole, t.rows.Selection)
 	} else {
-		first, err = t.filterUpToLimit(first)
+		tested, err = t.filterUpToLimit(tested)
 	}
 	if err != nil {
 		return err
 	}
-	t.run.count(func(s *Stats) { s.Pages.add(first.Needed, first.Skipped) })
+	t.run.count(func(s *Stats) { s.Pages.add(tested.Needed, tested.Skipped) })
 	t.countMatches(t.rows.Count())
 	t.truncate()
 	if together {
-		return nil
+		return t.send(t.file.reader.Read)
 	}
 	if t.rows.Count() == 0 {
 		t.held.Release()
 		t.releaseMemory()
-		return nil
+		return t.send(t.file.reader.Read)
 	}
 	if t.whole, err = t.plan(t.file.reader.Columns(), datacolumn.RowSet(t.rows.Rows).Runs()); err != nil {
 		return err
 	}
 	t.lease.Resize(t.rows.bitmapBytes() + t.whole.Memory())
-	return t.fetch(t.whole)
+	return t.fetchAndSend(t.file.reader.Read)
 }
 
 // fetchesTogether reports whether the pages of the result are fetched together with those of the filter. That saves a
@@ -214,6 +240,7 @@ func (t *task) filterUpToLimit(all *datacolumn.Plan) (*datacolumn.Plan, error) {
 		if err := t.filter(part, &some); err != nil {
 			return nil, err
 		}
+		t.rows.Bytes = some.Bytes
 		if some.Count() >= limit {
 			t.rows.Rows = some.Rows
 			return part, nil
@@ -232,7 +259,6 @@ func (t *task) filter(plan *datacolumn.Plan, selected *datacolumn.Selection) err
 
 // fetch replaces the pages that are held.
 func (t *task) fetch(plan *datacolumn.Plan) (err error) {
-	t.run.count(func(s *Stats) { s.Bytes += plan.Bytes })
 	t.held.Release()
 	t.held, err = plan.Fetch(t.ctx, t.file.scattered)
 	return err
@@ -250,19 +276,40 @@ func (t *task) compute(f func(data io.ReaderAt) error) error {
 	return f(t.held)
 }
 
-// decode sends the rows.
-func (t *task) decode(data io.ReaderAt) error {
-	besideBatch := t.rows.bitmapBytes() + t.whole.PageMemory()
-	for some, err := range t.file.reader.Read(t.ctx, t.rows.Selection, data) {
-		if err != nil {
-			return err
-		}
-		t.lease.Resize(besideBatch + some.Bytes())
-		if err := t.run.send(t.ctx, t.batchOf(some)); err != nil {
-			return err
-		}
+// A readFunc is a method of [datafile.Reader].
+type readFunc = func(context.Context, *datacolumn.Selection, io.ReaderAt) iter.Seq2[*datafile.Rows, error]
+
+// fetchAndSend fetches the pages of all columns that are still needed, and sends the rows.
+func (t *task) fetchAndSend(read readFunc) error {
+	if err := t.fetch(t.whole); err != nil {
+		return err
 	}
-	return nil
+	return t.send(read)
+}
+
+// send decodes and sends the rows, when it is the row group's turn. In an ordered scan, even a row group without rows
+// must not end before the one before it.
+func (t *task) send(read readFunc) error {
+	if t.run.Ordered {
+		<-t.previous
+	}
+	if t.rows.Count() == 0 {
+		return nil
+	}
+	besideBatch := t.rows.bitmapBytes() + t.whole.PageMemory()
+	return t.compute(func(data io.ReaderAt) error {
+		for some, err := range read(t.ctx, t.rows.Selection, data) {
+			if err != nil {
+				return err
+			}
+			t.lease.Resize(besideBatch + some.Bytes())
+			t.sent += some.NumRows()
+			if err := t.run.send(t.ctx, t.batchOf(some)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // batchOf returns some rows as the reader gets them.
