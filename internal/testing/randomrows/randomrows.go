@@ -190,6 +190,14 @@ func At(a arrow.Array, i int) any {
 		}
 	case *array.Boolean:
 		return a.Value(i)
+	case *array.Int8:
+		return int64(a.Value(i))
+	case *array.Int16:
+		return int64(a.Value(i))
+	case *array.Int32:
+		return int64(a.Value(i))
+	case *array.Int64:
+		return a.Value(i)
 	case *array.Float32:
 		return float64(a.Value(i))
 	case *array.Float64:
