@@ -25,10 +25,8 @@ func Date(days int64) (year int64, month, day int) {
 	inYear := quarters % 1461 / 4
 	months := (5*inYear + 2) / 153 // since March
 	day = int(inYear-(153*months+2)/5) + 1
-	if months >= 10 {
-		return year + 1, int(months) - 9, day
-	}
-	return year, int(months) + 3, day
+	nextYear := months / 10 // 1 in January and February; a branch would be hard to predict
+	return year + int64(nextYear), int(months + 3 - 12*nextYear), day
 }
 
 // sinceMarch has the days from the first of March to the next first of each month. No leap day lies between them.

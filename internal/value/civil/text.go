@@ -2,7 +2,10 @@ package civil
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+
+	"github.com/deltaskip/deltaskip/internal/value/digits"
 )
 
 // AppendDate appends a day since 1970-01-01 as ISO 8601 and Java write it. Years have at least four digits, and a sign
@@ -10,12 +13,10 @@ import (
 func AppendDate(dst []byte, days int64) []byte {
 	year, month, day := Date(days)
 	if year < 0 || year > 9999 {
-		dst = fmt.Appendf(dst, "%+05d", year)
-	} else {
-		dst = appendPair(appendPair(dst, year/100), year%100)
+		return fmt.Appendf(dst, "%+05d-%02d-%02d", year, month, day)
 	}
-	dst = appendPair(append(dst, '-'), int64(month))
-	return appendPair(append(dst, '-'), int64(day))
+	dst = appendPair(dst, year/100)
+	return appendPairs(dst, uint32(year)%100, uint32(month), uint32(day), '-')
 }
 
 // AppendTime appends a date, the separator, and a time of day with all digits of its fraction. v counts from 1970-01-01
@@ -23,23 +24,16 @@ func AppendDate(dst []byte, days int64) []byte {
 func AppendTime(dst []byte, v, perSecond int64, separator byte) []byte {
 	seconds := FloorDiv(v, perSecond)
 	days := FloorDiv(seconds, secondsPerDay)
-	inDay := seconds - days*secondsPerDay
-	dst = AppendDate(dst, days)
-	dst = appendPair(append(dst, separator), inDay/3600)
-	dst = appendPair(append(dst, ':'), inDay/60%60)
-	dst = appendPair(append(dst, ':'), inDay%60)
+	inDay := uint32(seconds - days*secondsPerDay)
+	dst = append(AppendDate(dst, days), separator)
+	dst = appendPairs(dst, inDay/3600, inDay/60%60, inDay%60, ':')
 	if perSecond == 1 {
 		return dst
 	}
-	dst = append(dst, '.')
-	for unit := perSecond; unit > 1; unit /= 10 {
-		dst = append(dst, '0')
-	}
-	fraction := v - seconds*perSecond
-	for i := len(dst) - 1; fraction > 0; i-- {
-		dst[i] += byte(fraction % 10)
-		fraction /= 10
-	}
+	// Adding a whole second gives the fraction its leading zeros. The point then replaces the 1.
+	point := len(dst)
+	dst = digits.AppendInt(dst, v-seconds*perSecond+perSecond)
+	dst[point] = '.'
 	return dst
 }
 
@@ -51,4 +45,14 @@ func AppendShortTime(dst []byte, v, perSecond int64, separator byte) []byte {
 	return bytes.TrimRight(AppendTime(dst, v, perSecond, separator), "0")
 }
 
-func appendPair(dst []byte, v int64) []byte { return append(dst, byte('0'+v/10), byte('0'+v%10)) }
+// pair returns the two digits of v < 100. The first is in the lowest byte.
+func pair(v uint32) uint64 { return uint64('0' + v/10 | ('0'+v%10)<<8) }
+
+func appendPair(dst []byte, v int64) []byte {
+	return binary.LittleEndian.AppendUint16(dst, uint16(pair(uint32(v))))
+}
+
+// appendPairs appends three numbers of two digits, such as 12:34:56.
+func appendPairs(dst []byte, a, b, c uint32, mark uint64) []byte {
+	return binary.LittleEndian.AppendUint64(dst, pair(a)|mark<<16|pair(b)<<24|mark<<40|pair(c)<<48)
+}

@@ -26,15 +26,19 @@ func TestAppendDecimal(t *testing.T) {
 	}
 }
 
-func TestWideDecimalsEqualBigNumbers(t *testing.T) {
+func TestDecimalsEqualBigNumbers(t *testing.T) {
 	words := []uint64{0, 1, 5, 1e19 - 1, 1e19, 1<<63 - 1, 1 << 63, 1<<64 - 1}
 	for _, high := range words {
 		for _, low := range words {
 			v := decimal128.New(int64(high), low)
 			want := new(big.Int).Lsh(big.NewInt(int64(high)), 64)
 			want.Add(want, new(big.Int).SetUint64(low))
-			if got := string(AppendDecimal(nil, v, 0)); got != want.String() {
-				t.Errorf("got %s, want %s", got, want)
+			for scale := range 39 {
+				unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
+				want := new(big.Rat).SetFrac(want, unit).FloatString(scale)
+				if got := string(AppendDecimal(nil, v, scale)); got != want {
+					t.Errorf("got %s, want %s", got, want)
+				}
 			}
 		}
 	}
