@@ -16,6 +16,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
+	"github.com/deltaskip/deltaskip/internal/table/rowtext"
 	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/internal/value/govalue"
 	"github.com/deltaskip/deltaskip/schema"
@@ -102,10 +103,15 @@ func reader(g *goType, a arrow.Array, field arrow.Field) (_ read, f *rowbuild.Fa
 	}, f
 }
 
+// isNull also works for Arrow's null type, which has no bitmap.
+func isNull(a arrow.Array, i int) bool {
+	return a.IsNull(i) || a.NullN() == a.Len()
+}
+
 // typeOf returns the Delta type that has the values of a plain array, or the zero Type. A nested type only has a kind.
 func typeOf(a arrow.Array, field arrow.Field) schema.Type {
 	switch id := a.DataType().ID(); {
-	case isVariant(field):
+	case rowtext.IsVariant(field):
 		return schema.Type{Kind: schema.Variant}
 	case arrow.IsUnsignedInteger(id):
 		return schema.Type{Kind: schema.Long}
@@ -119,7 +125,7 @@ func typeOf(a arrow.Array, field arrow.Field) schema.Type {
 // validReader returns the read for values that are not NULL.
 func validReader(g *goType, a arrow.Array, field arrow.Field) (read, *rowbuild.Fault) {
 	t := typeOf(a, field)
-	switch text, _ := textFormat(a); {
+	switch text, _ := rowtext.LeafFormat(a); {
 	case g.usesJSON(t.Kind):
 		return jsonReader(g, a, field)
 	case g.shape == asPointer:
@@ -265,15 +271,16 @@ func mapReader(g *goType, a *array.Map) (read, *rowbuild.Fault) {
 
 // jsonReader reads values by way of JSON. A number in an interface becomes a json.Number, which keeps its digits.
 func jsonReader(g *goType, a arrow.Array, field arrow.Field) (read, *rowbuild.Fault) {
-	var p printer
-	format := p.value(a, field)
+	var p rowtext.Printer
+	format := p.Value(a, field)
 	if _, isString := a.(*array.String); isString && g.holdsJSON() {
-		format, _ = textFormat(a)
+		format, _ = rowtext.LeafFormat(a)
 	}
+	var text []byte
 	return func(dst reflect.Value, i int) *rowbuild.Fault {
-		text := format(nil, i)
-		if p.fault != nil {
-			return &rowbuild.Fault{Reason: p.fault.Reason}
+		text = format(text[:0], i)
+		if p.Fault != nil {
+			return &rowbuild.Fault{Reason: p.Fault.Reason}
 		} else if g.holdsJSON() {
 			return setBytes(dst, text)
 		} else if rowbuild.View(text) == "null" && !g.isNilable() { // package json would leave the zero value
@@ -286,7 +293,7 @@ func jsonReader(g *goType, a arrow.Array, field arrow.Field) (read, *rowbuild.Fa
 			return rowbuild.Faultf("%v", err)
 		}
 		return nil
-	}, p.fault
+	}, p.Fault
 }
 
 // setBytes copies bytes to a string, a slice or an array.
@@ -301,7 +308,7 @@ func setBytes(dst reflect.Value, b []byte) *rowbuild.Fault {
 }
 
 // scalarReader returns the read for a type that fits the array.
-func scalarReader(g *goType, a arrow.Array, kind schema.Kind, format format) read {
+func scalarReader(g *goType, a arrow.Array, kind schema.Kind, format rowtext.Format) read {
 	var buffer []byte
 	text := func(i int) []byte {
 		if b, ok := a.(*array.Binary); ok {
@@ -378,7 +385,7 @@ var driverTypes = map[schema.Kind]reflect.Type{
 }
 
 // scanningReader returns the read that passes values to the method Scan, which is the inverse of Value.
-func scanningReader(g *goType, a arrow.Array, kind schema.Kind, format format) (read, *rowbuild.Fault) {
+func scanningReader(g *goType, a arrow.Array, kind schema.Kind, format rowtext.Format) (read, *rowbuild.Fault) {
 	if !reflect.PointerTo(g.Type).Implements(reflect.TypeFor[scanner]()) {
 		return nil, rowbuild.Faultf("%s has the method Value, but no method Scan that reads it back", g.Type)
 	}
@@ -414,10 +421,10 @@ func timeReader(a arrow.Array) read {
 
 // numberReader reads numbers of the field's own kind directly, and all others by way of their text.
 func numberReader(g *goType, a arrow.Array, text func(int) []byte) read {
-	integer := integers(a)
-	unscaled := decimals(a)
+	integer := rowtext.Integers(a)
+	unscaled := rowtext.Decimals(a)
 	scale := 0
-	float, bits := floats(a)
+	float, bits := rowtext.Floats(a)
 	if g.unscaled {
 		scale = int(g.declared.Scale)
 	}

@@ -1,7 +1,6 @@
 package rowfile
 
 import (
-	"fmt"
 	"io"
 	"iter"
 	"path/filepath"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"github.com/deltaskip/deltaskip/records"
 )
@@ -80,27 +78,6 @@ func Write(w io.Writer, f Format, s *arrow.Schema, rows Stream, o WriteOptions) 
 		return writeParquet(w, s, rows)
 	}
 	return writeTable(w, s, rows, o)
-}
-
-// texts returns the values of a batch as text, column by column. NULL has the empty text.
-func texts(batch arrow.RecordBatch, zone *time.Location) (columns [][]string, err error) {
-	columns = make([][]string, batch.NumCols())
-	for i, a := range batch.Columns() {
-		if columns[i], err = records.Texts(a); err != nil {
-			return nil, fmt.Errorf("column %s: %w", batch.ColumnName(i), err)
-		}
-		if t, ok := a.DataType().(*arrow.TimestampType); !ok || t.TimeZone == "" || zone == time.UTC {
-			continue
-		}
-		for row, v := range a.(*array.Timestamp).TimestampValues() {
-			t := time.UnixMicro(int64(v)).In(zone)
-			// RFC 3339 can't express the offset of a mean solar time, or a year of five digits. These stay in UTC.
-			if _, offset := t.Zone(); a.IsValid(row) && offset%60 == 0 && t.Year() >= 0 && t.Year() <= 9999 {
-				columns[i][row] = t.Format(time.RFC3339Nano)
-			}
-		}
-	}
-	return columns, nil
 }
 
 // each calls visit for the batches of a stream, until the first error.

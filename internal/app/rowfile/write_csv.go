@@ -6,22 +6,49 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
+	"github.com/deltaskip/deltaskip/internal/table/rowtext"
 )
 
 // needsGuard reports whether a spreadsheet would take a text for a formula (OWASP, "CSV Injection"). Apostrophes before
 // such a text don't count, so that a reader can remove exactly the one that the writer added.
 func needsGuard(text string) bool {
-	text = strings.TrimLeft(text, "' ")
-	return text != "" && strings.IndexByte("=+-@\t\r\n", text[0]) >= 0
+	text = strings.TrimLeft(text, beforeFormula)
+	return text != "" && strings.IndexByte(formulaStarts, text[0]) >= 0
 }
 
-// needsQuotes reports whether a reader may take a text without quotes for something else.
-func needsQuotes(text string) bool {
-	return text == "" || strings.ContainsAny(text, delimiters+"\"\r\n") || strings.TrimSpace(text) != text ||
-		isTotal(text)
+const formulaStarts, beforeFormula = "=+-@\t\r\n", "' "
+
+var (
+	csvMarks = setOf(delimiters + "\"\r\n") // they end a field, or begin its quotes
+
+	// These have the first and last bytes of the texts that appendField may change. Beyond ASCII, there are other
+	// spaces, and a letter that equals s.
+	guardStarts = setOf(formulaStarts + beforeFormula)
+	spaceEdges  = rowtext.NewByteSet(func(c byte) bool { return c <= ' ' || c >= utf8.RuneSelf })
+	totalStarts = setOf("tTgGsS")
+	totalEnds   = setOf("lLmMsS:")
+)
+
+// staysBare is a shortcut for most texts without csvMarks. If it reports true, appendField would only append the text.
+func staysBare(text []byte) bool {
+	if len(text) == 0 {
+		return false
+	}
+	first, last := text[0], text[len(text)-1]
+	return guardStarts[first]|spaceEdges[first]|spaceEdges[last]|totalStarts[first]&totalEnds[last] == 0
 }
+
+func setOf(members string) *rowtext.ByteSet {
+	return rowtext.NewByteSet(func(c byte) bool { return strings.IndexByte(members, c) >= 0 })
+}
+
+func hasMarks(text []byte) bool { return csvMarks.Index(text) < len(text) }
 
 // A csvWriter collects the text of a batch.
 type csvWriter struct {
@@ -30,17 +57,50 @@ type csvWriter struct {
 	guarded int
 }
 
-// appendField appends a text that came from a user. It gets quotes if it needs them, or if quote is set. guard is not
-// set for JSON, in which only a negative number begins like a formula.
-func (w *csvWriter) appendField(text string, quote, guard bool) {
-	if guard && !w.Verbatim && needsGuard(text) {
-		text, quote = "'"+text, true
+// appendField appends a text that came from a user. The caller sets quote if the text has csvMarks. A text also gets
+// quotes if a reader may take it for something else. guard is not set for JSON, in which only a negative number begins
+// like a formula.
+func (w *csvWriter) appendField(dst, field []byte, quote, guard bool) []byte {
+	switch text := rowbuild.View(field); {
+	case guard && !w.Verbatim && needsGuard(text):
 		w.guarded++
+		dst = append(dst, `"'`...)
+	case quote || text == "" || len(trimSpace(text)) < len(text) || isTotal(text):
+		dst = append(dst, '"')
+	default:
+		return append(dst, field...)
 	}
-	if quote || needsQuotes(text) {
-		w.text = append(append(append(w.text, '"'), strings.ReplaceAll(text, `"`, `""`)...), '"')
-	} else {
-		w.text = append(w.text, text...)
+	for {
+		before, after, found := bytes.Cut(field, []byte{'"'})
+		dst = append(append(dst, before...), '"')
+		if !found {
+			return dst
+		}
+		dst = append(dst, '"')
+		field = after
+	}
+}
+
+// fieldFormat returns the format of a column's values that are not NULL.
+func (w *csvWriter) fieldFormat(c *rowtext.Column) rowtext.Format {
+	if a, ok := c.Array.(*array.String); ok {
+		values := rowtext.NewStrings(a, csvMarks)
+		return func(dst []byte, i int) []byte {
+			text := values.At(i)
+			if !values.Marked[i] && staysBare(text) {
+				return rowbuild.AppendShort(dst, text)
+			}
+			return w.appendField(dst, text, values.Marked[i], true)
+		}
+	}
+	isBinary := c.Array.DataType().ID() == arrow.BINARY
+	if !isBinary && !arrow.IsNested(c.Array.DataType().ID()) {
+		return c.Format // numbers, booleans and times need no quotes
+	}
+	var text []byte
+	return func(dst []byte, i int) []byte {
+		text = c.Format(text[:0], i)
+		return w.appendField(dst, text, hasMarks(text), isBinary)
 	}
 }
 
@@ -54,11 +114,12 @@ func writeCSV(out io.Writer, s *arrow.Schema, rows Stream, o WriteOptions) error
 		head := []byte(f.Name)
 		format, _ := detect(head, bytes.TrimSpace(head), "")
 		odd := format != CSV || strings.HasPrefix(f.Name, "sep=") || strings.HasPrefix(f.Name, "\ufeff")
-		w.appendField(f.Name, odd, true)
+		w.text = w.appendField(w.text, head, odd || hasMarks(head), true)
 	}
 	w.text = append(w.text, '\n')
 	err := each(rows, func(batch arrow.RecordBatch) error {
-		if err := w.appendRows(batch); err != nil {
+		err := withTexts(batch, w.Zone, func(columns []*rowtext.Column) { w.appendRows(columns, int(batch.NumRows())) })
+		if err != nil {
 			return err
 		}
 		return w.flush(out)
@@ -79,32 +140,23 @@ func (w *csvWriter) flush(out io.Writer) error {
 	return err
 }
 
-func (w *csvWriter) appendRows(batch arrow.RecordBatch) error {
-	values, err := texts(batch, w.Zone)
-	if err != nil {
-		return err
+func (w *csvWriter) appendRows(columns []*rowtext.Column, rows int) {
+	formats := make([]rowtext.Format, len(columns))
+	for i, c := range columns {
+		formats[i] = rowtext.OrNull(c.Array, "", w.fieldFormat(c))
 	}
-	columns := batch.Columns()
 	// Readers skip a row without values, so a row of NULLs has "" in a column that has no empty value.
-	marked := slices.IndexFunc(columns, func(a arrow.Array) bool { return !isText(a.DataType()) })
-	free := make([]bool, len(columns)) // the text of the column may have any characters
-	for i, a := range columns {
-		free[i] = isText(a.DataType()) || arrow.IsNested(a.DataType().ID())
-	}
-	for row := range int(batch.NumRows()) {
-		start := len(w.text)
-		for i, a := range columns {
-			if free[i] && a.IsValid(row) {
-				w.appendField(values[i][row], false, isText(a.DataType()))
-			} else {
-				w.text = append(w.text, values[i][row]...)
-			}
-			w.text = append(w.text, ',')
+	marked := slices.IndexFunc(columns, func(c *rowtext.Column) bool { return !isText(c.Array.DataType()) })
+	text := w.text
+	for row := range rows {
+		start := len(text)
+		for _, format := range formats {
+			text = append(format(text, row), ',')
 		}
-		if len(w.text)-start == len(columns) && marked >= 0 {
-			w.text = slices.Insert(w.text, start+marked, '"', '"')
+		if len(text)-start == len(columns) && marked >= 0 {
+			text = slices.Insert(text, start+marked, '"', '"')
 		}
-		w.text[len(w.text)-1] = '\n'
+		text[len(text)-1] = '\n'
 	}
-	return nil
+	w.text = text
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/jedib0t/go-pretty/v6/text"
+
+	"github.com/deltaskip/deltaskip/internal/table/rowtext"
 )
 
 const (
@@ -66,7 +68,12 @@ func (w *tableWriter) cell(column int, s string) string {
 }
 
 func (w *tableWriter) writeBatch(batch arrow.RecordBatch) error {
-	values, err := texts(batch, w.Zone)
+	var values [][]string
+	err := withTexts(batch, w.Zone, func(columns []*rowtext.Column) {
+		for _, c := range columns {
+			values = append(values, c.Texts())
+		}
+	})
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package records
+package rowtext
 
 import (
 	"math"
@@ -26,7 +26,7 @@ func parseVariant(metadata, value []byte) (variant.Value, error) {
 }
 
 // appendVariant appends a valid variant of the named field as JSON. Types that JSON lacks become strings.
-func (p *printer) appendVariant(dst []byte, v variant.Value, name string) []byte {
+func (p *Printer) appendVariant(dst []byte, v variant.Value, name string) []byte {
 	quoted := func(text []byte) []byte { return jsonscan.Quote(dst, rowbuild.View(text)) }
 	switch x := v.Value().(type) {
 	case variant.ObjectValue:
