@@ -107,16 +107,16 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 			return err
 		}
 	}
-	switch format {
-	case Parquet:
-		return use(&parquetDecoder{ctx, c.whole, in.o})
-	case Arrow:
+	if format == Arrow {
 		return use(&arrowDecoder{c, needsWhole, in.o})
 	}
 	o := *in.o
-	mem := &recycle.Allocator{Allocator: in.o.Allocator, MaxFreeBytes: batchBytes}
+	mem := &recycle.Allocator{Allocator: in.o.Allocator, MaxFreeBytes: batchBytes, Clear: format == Parquet}
 	defer mem.Close()
 	o.Allocator = mem
+	if format == Parquet {
+		return use(&parquetDecoder{ctx, c.whole, &o})
+	}
 	if format == JSONL {
 		d := &jsonDecoder{reading: pass, source: &in.Source, o: &o, isArray: begins(text, "[")}
 		d.in = rowbuild.ToUTF8(c.Reader, from)
