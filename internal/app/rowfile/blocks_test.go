@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
 )
@@ -24,13 +26,14 @@ const mixedColumns = "s string, i int, d double, m decimal(9,2), day date, at ti
 
 // cells has for each of mixedColumns some values that it takes, and after the | some that it may refuse.
 var cells = func() (all [][2][]string) {
-	const text = `a~two words~é~""~"a,b"~"a""b"~"a` + "\n" + `b"~"` + "\r\n\r" + `"~ a~ "a" ~5"~"'=1"~~NA~` +
+	const text = `a~two words~é~b ~ 5" ~""~"a,b"~"a""b"~"a` + "\n" + `b"~"` + "\r\n\r" + `"~ a~ "a" ~5"~"'=1"~~NA~` +
 		`longer than two words of a processor|Total~"open~"a"b~` + "\xff~a,b~a\nb"
 	for _, values := range []string{
-		text, `1~-20~007~"3"~ 4 ~~"5"|1.000~1e3~2147483648~x~NA~1.5`,
-		`0.5~-0~1~1e3~0.30000000000000004~~"2.5"|1.234~NaN~1.2.3~9007199254740993`,
+		text, `1~-20~007~"3"~ 4 ~~""~"5"|-07~1.000~1e3~2147483648~x~NA~1.5`,
+		`0.5~-0~1~1e3~0.30000000000000004~~"2.5"|1.~.5~00.5~1.234~NaN~1.2.3~9007199254740993`,
 		`1.25~-3~0.5~~"7"|1.255~12345678~-`, `2026-01-31~2024-02-29~2026/1/2~~"2026-03-04"|2026-02-29~1/2/2026`,
-		`2026-01-31T01:02:03~2026-01-31 01:02:03.5~2026-01-31~|2026-01-31T01:02:03Z~2026-01-31 24:00:00`,
+		`2026-01-31T01:02:03~2026-01-31 01:02:03.5~2026-01-31~|2026-01-31T01:02:03Z~` +
+			`2026-01-31 01:02:03+00~2026-01-31 24:00:00`,
 		`true~false~TRUE~|yes~truer`, text,
 	} {
 		good, doubtful, _ := strings.Cut(values, "|")
@@ -136,6 +139,32 @@ func TestBlocksChangeNothing(t *testing.T) {
 	}
 }
 
+// Ordinary rows are read without an allocation for each, in both passes.
+func TestRowsAllocateNothing(t *testing.T) {
+	const rows = 4000
+	for header, line := range map[string]string{
+		"i,d,day,at,ok,s,n\r\n": `-17,"2.5",2026-01-31,2026-01-31 01:02:03+00,true,"a ""b"", c",` + "\r\n",
+
+		"": `{"i": -17, "d": 0.30000000000000004, "s": "a\n", "l": [{"ok": true}], "n": null}` + "\n",
+	} {
+		allocations := func(rows int) float64 {
+			return testing.AllocsPerRun(1, func() {
+				r := pipes(t, Options{Allocator: memory.DefaultAllocator}, nil, header+strings.Repeat(line, rows))
+				s, err := r.Columns(t.Context(), nil)
+				if err == nil {
+					err = each(r.Rows(t.Context(), s), func(arrow.RecordBatch) error { return nil })
+				}
+				if err != nil || r.Count() != int64(rows) {
+					t.Fatalf("%d rows, %v", r.Count(), err)
+				}
+			})
+		}
+		if more := allocations(2*rows) - allocations(rows); more > rows/4 {
+			t.Errorf("%d more rows like %q cause %v allocations", rows, line, more)
+		}
+	}
+}
+
 // Invariant 6.
 func FuzzBlocks(f *testing.F) {
 	for seed := range uint64(8) {
@@ -155,7 +184,8 @@ func FuzzMeasure(f *testing.F) {
 		if delimiter == '"' || delimiter == '\r' || delimiter == '\n' {
 			delimiter = ','
 		}
-		s := &splitter{text: text, in: failing{io.ErrNoProgress}, maxBytes: len(text), delimiter: delimiter}
+		s := &splitter{text: text, in: rowbuild.Failing{Err: io.ErrNoProgress}, maxBytes: len(text)}
+		s.delimiter = delimiter
 		for want := 1; ; want++ {
 			if more, _ := s.next(); !more {
 				return
@@ -172,7 +202,7 @@ func FuzzClassify(f *testing.F) {
 	for _, text := range []string{
 		"-0", "007", "123456789012345", "9007199254740993", "1.234", "0.12345678901234567", "1.23456789012345678",
 		"True", "falſe", "2024-02-29", "2026-02-29",
-		"2026-01-31 01:02:03.5", "2026-01-31T01:02:03+00", "2026-01-31T01:02:03.",
+		"2026-01-31 01:02:03.5", "2026-01-31T01:02:03+00", "2026-01-31T01:02:03.", "2026-01-31 01:02:03+00:00",
 	} {
 		f.Add(text)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -62,30 +61,28 @@ func isText(t arrow.DataType) bool { return t.ID() == arrow.STRING || t.ID() == 
 type csvBuilder struct {
 	*rowbuild.Writer
 	columns []*csvColumn
-	byField []*csvColumn // parallel to the header; nil for a field that is skipped
-	quick   bool         // addQuickly can read the rows: no column is nested
-	texts   []string     // of the current row, parallel to columns
+	quick   bool     // addQuickly can read the rows: no column is nested
+	texts   []string // of the current row, parallel to columns
 	nulls   []bool
 }
 
 type csvColumn struct {
 	arrow.Field
-	index   int // among the fields of a record
-	isText  bool
-	plain   int                          // how many fields from this one on may be read by PutPlain
-	rewrite func(string) (string, error) // may be nil
+	index      int // among the fields of a record
+	isText     bool
+	takesPlain bool                         // PutPlain may read its values
+	rewrite    func(string) (string, error) // may be nil
 }
 
 // newBuilder returns a builder for the header.
 func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
-	b = &csvBuilder{byField: make([]*csvColumn, len(d.header)), quick: d.delimiter < utf8.RuneSelf}
+	b = &csvBuilder{quick: true}
 	var fields []arrow.Field
 	for i, name := range d.header {
 		if f, ok := known.find(name); ok {
-			c := &csvColumn{f, i, isText(f.Type), 0, d.dialectOf(i).rewriter(f.Type)}
+			c := &csvColumn{f, i, isText(f.Type), d.takesPlain(f.Type), d.dialectOf(i).rewriter(f.Type)}
 			fields = append(fields, f)
 			b.columns = append(b.columns, c)
-			b.byField[i] = c
 			b.quick = b.quick && (c.isText || c.rewrite != nil)
 		} else if i < d.index && !d.o.IgnoreExtra {
 			return nil, fmt.Errorf("line %d: column %d has no name, and %w", d.line, i+1, ExtraColumn(name))
@@ -95,15 +92,6 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	}
 	if len(fields) == 0 {
 		return nil, errNoColumns
-	}
-	run := 0
-	for _, c := range slices.Backward(b.byField) {
-		run++
-		if c == nil || !d.takesPlain(c.Type) {
-			run = 0
-		} else {
-			c.plain = run
-		}
 	}
 	b.texts = make([]string, len(fields))
 	b.nulls = make([]bool, len(fields))
@@ -120,8 +108,6 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 // takesPlain reports whether PutPlain may read the values of a type.
 func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
 	switch id, nulls := t.ID(), strings.Join(d.o.CSV.Null, ""); {
-	case strings.IndexByte(delimiters, d.delimiter) < 0: // it may be part of a number or a time
-		return false
 	case id == arrow.STRING:
 		return !d.trim && nulls == ""
 	case nulls != "" && (strings.ContainsAny(nulls, "0123456789") || id == arrow.BOOL):
@@ -136,9 +122,6 @@ func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
 func (d *csvDecoder) addRows(b *csvBuilder) (full bool, err error) {
 	allText := !slices.ContainsFunc(b.columns, func(c *csvColumn) bool { return !c.isText })
 	for {
-		if b.quick { // the size of a block limits the size of such rows
-			d.addQuickly(b)
-		}
 		if more, err := d.nextRow(allText); !more {
 			return false, err
 		}
@@ -147,6 +130,9 @@ func (d *csvDecoder) addRows(b *csvBuilder) (full bool, err error) {
 		}
 		if b.Root.Size() >= batchBytes {
 			return true, nil
+		}
+		if b.quick { // the size of a block limits the size of such rows
+			d.addQuickly(b)
 		}
 	}
 }

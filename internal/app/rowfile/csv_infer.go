@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
@@ -65,9 +64,6 @@ var (
 	}
 )
 
-// safeDigits is the number of decimal digits that a double always keeps.
-const safeDigits = 15
-
 // classify returns the kind of a text without spaces around it.
 func (d *dialect) classify(text string) kind {
 	if k, ok := d.classifyPlain(text); ok {
@@ -78,35 +74,32 @@ func (d *dialect) classify(text string) kind {
 
 // classifyPlain is a shortcut for the most common forms. It reports false for all others.
 func (d *dialect) classifyPlain(text string) (kind, bool) {
-	whole, rest := cutDigits(strings.TrimPrefix(text, "-"))
-	switch {
-	case whole == "":
+	first := 0
+	if text != "" && text[0] == '-' {
+		first = 1
+	}
+	end := skipDigits(text, first)
+	switch whole := end - first; {
+	case whole == 0:
 		return boolean, strings.EqualFold(text, "true") || len(text) == len("false") && strings.EqualFold(text, "false")
-	case len(whole) > safeDigits || len(whole) > 1 && whole[0] == '0':
+	case whole > rowbuild.SafeDigits || whole > 1 && text[first] == '0':
 		return 0, false
-	case rest == "":
+	case end == len(text):
 		return integer, true
-	case rest[0] == '.':
-		digits, rest := cutDigits(rest[1:])
-		isShort := len(strings.TrimPrefix(whole, "0"))+len(digits) <= safeDigits
-		return fraction, rest == "" && isShort && d.pointIsDecimal()
+	case text[end] == '.':
+		isShort := len(text)-first-len(".") <= rowbuild.SafeDigits
+		return fraction, isShort && skipDigits(text, end+1) == len(text) && d.pointIsDecimal()
 	}
-	if rest, ok := cutForm(text, "0000-00-00"); ok && rest == "" {
-		year := digitsValue(text[:4])
-		month := digitsValue(text[5:7])
-		day := digitsValue(text[8:])
-		return date, month >= 1 && month <= 12 && day >= 1 && (day <= 28 || day <= civil.DaysIn(int64(year), month))
-	} else if !ok || rest[0] != 'T' && rest[0] != ' ' {
-		return 0, false
+	s := rowbuild.BytesOf(text)
+	if _, _, _, ok := rowbuild.PlainDate(s); !ok || len(s) == len(time.DateOnly) {
+		return date, ok
 	}
-	rest, ok := cutForm(text[11:], "00:00:00")
-	if len(rest) > 1 && rest[0] == '.' && rest[1]-'0' <= 9 {
-		_, rest = cutDigits(rest[1:])
+	s = s[len(time.DateOnly):]
+	_, length := rowbuild.PlainClock(s)
+	if length == len(s) {
+		return localTime, true
 	}
-	if rest == "" {
-		return localTime, ok
-	}
-	return instant, ok && (rest == "Z" || rest == "+00" || rest == "+00:00")
+	return instant, length > 0 && length+rowbuild.UTCLength(s[length:]) == len(s)
 }
 
 // cutForm returns the rest of a text that begins with a form, in which 0 stands for any digit.
@@ -180,7 +173,7 @@ func classifyNumber(text string, n number) kind {
 	case len(n.whole) > 1 && n.whole[0] == '0', text[0] == '+' && !n.hasPoint: // a postal code, a phone number
 		return code
 	case n.hasPoint || n.hasExponent:
-		if !survivesDouble(text, n) {
+		if !survivesDouble(text) {
 			return longFraction
 		}
 		return fraction
@@ -194,19 +187,11 @@ func classifyNumber(text string, n number) kind {
 	return integer
 }
 
-// survivesDouble reports whether the double that is nearest to a number is printed with the same digits: in its
-// shortest form, or at the length of the number, as %.17g prints it.
-func survivesDouble(text string, n number) bool {
+// survivesDouble reports whether the double that is nearest to a number is printed with the same digits.
+func survivesDouble(text string) bool {
 	v, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return false
-	}
-	digits := strings.Trim(n.whole+n.fraction, "0")
-	printsAlike := func(precision int) bool {
-		mantissa, _, _ := strings.Cut(strconv.FormatFloat(math.Abs(v), 'e', precision, 64), "e")
-		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "0") == digits
-	}
-	return printsAlike(-1) || printsAlike(len(digits)-1)
+	n, _ := rowbuild.ParseNumber(rowbuild.BytesOf(text))
+	return err == nil && n.IsTextOf(v)
 }
 
 // A guess has the evidence for the type of a column.
@@ -268,25 +253,86 @@ func (d *csvDecoder) see(guesses []*guess) error {
 		dialects[i] = d.dialectOf(i)
 	}
 	for {
-		before := d.text
 		if more, err := d.nextRow(false); !more {
 			return err
 		}
-		allValid := d.delimiter < utf8.RuneSelf && utf8.ValidString(before[:len(before)-len(d.text)])
 		for i, g := range guesses {
 			if g == nil {
 				continue
 			}
-			text, null := d.value(d.fields[i])
-			if !null {
-				if !allValid && !utf8.ValidString(text) {
-					return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
-				}
-				g.see(text, dialects[i], d)
+			if err := d.seeField(g, dialects[i], d.fields[i]); err != nil {
+				return err
 			}
-			d.seenBytes += g.sizeOf(text)
+		}
+		for rows := d.nextGrid(); rows != nil; rows = d.nextGrid() {
+			for i, g := range guesses {
+				if g != nil {
+					d.seeColumn(g, dialects[i], rows, i)
+				}
+			}
 		}
 	}
+}
+
+// seeColumn adds column k of a grid to its guess.
+func (d *csvDecoder) seeColumn(g *guess, values *dialect, rows *grid, k int) {
+	nullIsPlain := slices.ContainsFunc(d.o.CSV.Null, func(null string) bool {
+		_, ok := values.classifyPlain(null)
+		return ok
+	})
+	for row := 0; row < rows.rows(); row++ {
+		isText := g.isText.Load()
+		if isText && d.o.MaxUpsertBytes == 0 { // only this limit needs the size of further values
+			return
+		}
+		if !isText && !nullIsPlain {
+			n, bytes := g.countPlain(values, rows.column(k, row, rows.rows()))
+			d.seenBytes += g.sizeOf(n, bytes)
+			row += n
+			if row == rows.rows() {
+				return
+			}
+		}
+		d.line = rows.lines[row] + 1
+		_ = d.seeField(g, values, rows.field(row, k)) // a grid is valid UTF-8
+	}
+}
+
+// countPlain counts fields as long as see would do nothing else with them. It returns their number and their bytes.
+func (g *guess) countPlain(values *dialect, fields *rowbuild.Fields) (n, bytes int) {
+	var onlyCounted [kinds]bool                                        // the kinds that need no more examples
+	for _, k := range [...]kind{boolean, integer, fraction, instant} { // a plain instant is in UTC, and no time slot
+		onlyCounted[k] = g.counts[k] > 0
+	}
+	for _, k := range [...]kind{date, localTime} {
+		onlyCounted[k] = len(g.samples[k]) == maxListed
+	}
+	for ; n < fields.Len; n++ {
+		from, to := fields.Unquoted(n)
+		if from == to { // NULL
+			continue
+		}
+		k, ok := values.classifyPlain(rowbuild.View(fields.Text)[from:to])
+		if !ok || !onlyCounted[k] {
+			break
+		}
+		g.count(k)
+		bytes += to - from
+	}
+	return n, bytes
+}
+
+// seeField adds a field of any form to a guess.
+func (d *csvDecoder) seeField(g *guess, values *dialect, f field) error {
+	text, null := d.value(f)
+	if !null {
+		if !d.isUTF8 && !utf8.ValidString(text) {
+			return fmt.Errorf("line %d: %.60q is not UTF-8: %s", d.line, text, encodingAdvice)
+		}
+		g.see(text, values, d)
+	}
+	d.seenBytes += g.sizeOf(1, len(text))
+	return nil
 }
 
 // enoughText is the number of values of one kind without a type after which a column counts as text.
@@ -309,18 +355,18 @@ func (g *guess) see(text string, values *dialect, d *csvDecoder) {
 	}
 }
 
-// sizeOf returns about how much memory a value takes, going by the values so far.
-func (g *guess) sizeOf(text string) int64 {
+// sizeOf returns about how much memory n values take, going by the values so far. Their texts have the given bytes.
+func (g *guess) sizeOf(n, bytes int) int64 {
 	const offset, number, day = 4, 8, 4
 	switch {
 	case g.counts[freeText]+g.counts[code] > 0 || g.isText.Load():
-		return offset + int64(len(text))
+		return int64(offset*n + bytes)
 	case g.counts[boolean] == g.values:
 		return 0
 	case g.counts[date] > 0:
-		return day
+		return int64(day * n)
 	}
-	return number
+	return int64(number * n)
 }
 
 // count counts a value, and reports whether it is the first of its kind.

@@ -6,8 +6,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/deltaskip/deltaskip/internal/app/shellword"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 
 // CSVOptions describe CSV that can't be read without them. The zero value reads a header and rows as RFC 4180 has them.
@@ -38,6 +40,8 @@ type csvDecoder struct {
 	trim   bool
 
 	repeats *repeatFinder
+	isUTF8  bool  // all fields of the block are valid UTF-8
+	grid    *grid // the result of nextGrid; nil before the first
 
 	readAgain  func(use func(*csvDecoder) error) error // reads the source from its start; nil for a pipe
 	dateOrders func() map[spelling]*dateEvidence       // see prepareDateOrders
@@ -86,19 +90,14 @@ func (d *csvDecoder) cutter() *cutter {
 func (d *csvDecoder) decoderOf(b *block) *csvDecoder {
 	s := splitter{text: b.text, maxBytes: d.maxBytes, maxFields: d.maxFields, delimiter: d.delimiter, lines: b.lines}
 	if b.err != nil && b.err != io.EOF {
-		s.in = failing{b.err}
+		s.in = rowbuild.Failing{Err: b.err}
 	}
 	return &csvDecoder{
 		splitter: s, name: d.name, o: d.o, values: d.values, header: d.header, trim: d.trim, lastTotal: -1,
 		repeats: d.repeats, dateOrders: d.dateOrders, noted: map[string]bool{},
+		isUTF8: d.delimiter < utf8.RuneSelf && utf8.ValidString(b.text),
 	}
 }
-
-// failing is a reader that has only an error.
-type failing struct{ err error }
-
-// Read implements [io.Reader].
-func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 // addTotals takes over what the decoder of a block has seen of totals. After the last block, it refuses a last row that
 // is the only one of its kind.

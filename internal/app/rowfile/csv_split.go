@@ -35,7 +35,6 @@ type splitter struct {
 	line    int  // on which the current record begins, from 1
 	lines   int  // number of lines that have been split
 	unended bool // the current record has no line end
-	lineEnd byte // the first byte of the last line end; 0 before the first
 }
 
 const limitAdvice = "raise the limit with --limit MaxLineBytes=N"
@@ -109,7 +108,6 @@ func (s *splitter) split() (int, error) {
 			return i, nil
 		case text[i] == delimiter:
 		case text[i] == '\n' || text[i] == '\r':
-			s.lineEnd = text[i]
 			if strings.HasPrefix(text[i:], "\r\n") {
 				i++
 			}
@@ -126,22 +124,27 @@ func (s *splitter) split() (int, error) {
 
 // cutField returns the field that begins at start, and the position after it; -1 if its quote isn't closed.
 func cutField(text string, start int, delimiter byte) (f field, end int) {
+	f, end, doubled := cutRawField(text, start, delimiter)
+	if doubled {
+		f.text = strings.ReplaceAll(f.text, `""`, `"`)
+	}
+	return f, end
+}
+
+// cutRawField is like cutField, but only reports whether the field has doubled quotes.
+func cutRawField(text string, start int, delimiter byte) (f field, end int, doubled bool) {
 	i := skipSpaces(text, start)
 	if i < len(text) && text[i] == '"' {
 		n, doubled := quotedLength(text[i:])
 		if n == 0 {
-			return f, -1
+			return f, -1, false
 		}
-		f = (field{text[i+1 : i+n-1], true})
-		if doubled {
-			f.text = strings.ReplaceAll(f.text, `""`, `"`)
-		}
-		return f, skipSpaces(text, i+n)
+		return field{text[i+1 : i+n-1], true}, skipSpaces(text, i+n), doubled
 	}
 	for i < len(text) && text[i] != delimiter && text[i] != '\n' && text[i] != '\r' {
 		i++
 	}
-	return field{text: text[start:i]}, i
+	return field{text: text[start:i]}, i, false
 }
 
 func skipSpaces(text string, i int) int {

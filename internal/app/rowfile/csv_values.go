@@ -63,11 +63,16 @@ type number struct {
 
 // cutDigits splits a text after its leading digits.
 func cutDigits(text string) (digits, rest string) {
-	i := 0
-	for i < len(text) && '0' <= text[i] && text[i] <= '9' {
+	i := skipDigits(text, 0)
+	return text[:i], text[i:]
+}
+
+// skipDigits returns the position of the first byte from i on that is not a digit.
+func skipDigits(text string, i int) int {
+	for uint(i) < uint(len(text)) && text[i]-'0' <= 9 {
 		i++
 	}
-	return text[:i], text[i:]
+	return i
 }
 
 // splitNumber splits text such as -12.5e3.

@@ -5,7 +5,8 @@
 //	record batches ── Write ──► Parquet, Arrow, JSON lines, CSV, or a table for people
 //
 // CSV and JSON lines are cut into blocks of whole records, which several goroutines parse (blocks.go). A row of CSV
-// takes one of two paths: csv_quick.go adds ordinary rows in one pass, and leaves all others to csv_batches.go.
+// takes one of two paths. csv_grid.go finds the fields of ordinary rows, which are then classified (csv_infer.go) or
+// converted (csv_quick.go) column by column. All other rows are read one by one (csv_read.go, csv_batches.go).
 // A block from a pipe also ends after a second (impatient.go), so rows and errors don't wait for a slow writer.
 //
 // A JSON array becomes JSON lines as it is read (json_array.go).

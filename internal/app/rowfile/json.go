@@ -7,10 +7,12 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/internal/value/sqltext"
 	"github.com/deltaskip/deltaskip/records"
 	"github.com/deltaskip/deltaskip/schema"
@@ -68,14 +70,23 @@ func (d *jsonDecoder) explain(err error) error {
 
 func (d *jsonDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
 	if !d.o.IgnoreExtra {
-		return d.decodeFrom(d.in, s, emit)
+		return d.decodeWatching(s, nil, emit)
 	}
 	// A batch has a column even if no line has it, so only the keys show whether the source has any.
-	keys := &keyFinder{enough: namesOf(s).has}
-	if err := d.decodeFrom(io.TeeReader(d.in, keys), s, emit); err != nil {
+	known := namesOf(s)
+	var hasKey, hasKnown atomic.Bool
+	watch := func(key []byte) {
+		if !hasKnown.Load() {
+			hasKey.Store(true)
+			if known.has(string(key)) {
+				hasKnown.Store(true)
+			}
+		}
+	}
+	if err := d.decodeWatching(s, watch, emit); err != nil {
 		return err
 	}
-	if names := keys.end(); len(names) > 0 && !keys.hasEnough {
+	if hasKey.Load() && !hasKnown.Load() {
 		return errNoColumns
 	}
 	return nil
@@ -99,10 +110,17 @@ func (o *Options) newJSONBuilder(
 	return b, nil
 }
 
-func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.RecordBatch) error) error {
+// decodeWatching is like decode. Its goroutines report keys to watch, which may be nil.
+func (d *jsonDecoder) decodeWatching(s *arrow.Schema, watch func([]byte), emit func(arrow.RecordBatch) error) error {
 	o := d.o.records()
 	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
-	newBuilder := func() (*records.JSONBuilder, error) { return d.o.newJSONBuilder(s, o, d.source.Folders) }
+	newBuilder := func() (*records.JSONBuilder, error) {
+		b, err := d.o.newJSONBuilder(s, o, d.source.Folders)
+		if err == nil {
+			b.Rows().WatchKeys(watch)
+		}
+		return b, err
+	}
 	first, err := newBuilder()
 	if err != nil {
 		return err
@@ -126,11 +144,11 @@ func (d *jsonDecoder) decodeFrom(in io.Reader, s *arrow.Schema, emit func(arrow.
 		}
 		return p
 	}
-	return d.inBlocks(d.cutter(in), parse, emit)
+	return d.inBlocks(d.cutter(), parse, emit)
 }
 
-func (d *jsonDecoder) cutter(in io.Reader) *cutter {
-	return &cutter{in: in, rows: cmp.Or(d.o.blockRows, batchRows), measure: measureLines, o: d.o}
+func (d *jsonDecoder) cutter() *cutter {
+	return &cutter{in: d.in, rows: cmp.Or(d.o.blockRows, batchRows), measure: measureLines, o: d.o}
 }
 
 // measureLines is [cutter.measure] for JSON lines.
@@ -167,6 +185,10 @@ func addLines(b *records.JSONBuilder, from *block) error {
 	}
 }
 
+// inferRows is the number of rows after which inference drops them. It is small, so that they stay in the processor's
+// cache.
+const inferRows = 256
+
 // jsonBuilder returns the one builder that infers the types of all JSON lines. With a builder for each source, the
 // types of the first would count as declared in the second, and would convert its values.
 func (c *columns) jsonBuilder() (_ *records.JSONBuilder, err error) {
@@ -186,6 +208,7 @@ func (c *columns) jsonBuilder() (_ *records.JSONBuilder, err error) {
 	}
 	o := c.o.records()
 	o.AddColumns = true
+	o.BatchRows = inferRows
 	c.json, err = c.o.newJSONBuilder(arrow.NewSchema(known, nil), o, nil)
 	return c.json, err
 }
@@ -195,13 +218,14 @@ func (d *jsonDecoder) describe(c *columns) error {
 	if err != nil {
 		return err
 	}
-	keys := &keyFinder{}
-	sizes := &sizeWatcher{builder: b, columns: c}
-	if err := b.Infer(io.TeeReader(d.in, io.MultiWriter(keys, sizes))); err != nil {
+	var keys []string
+	b.Rows().WatchKeys(func(key []byte) { keys = append(keys, string(key)) })
+	sizes := &sizeWatcher{rows: b.Rows(), columns: c, last: b.Rows().Discarded}
+	if err := b.Infer(io.TeeReader(d.in, sizes)); err != nil {
 		adviseVariant(err, c.known)
 		return cmp.Or(sizes.err, d.explain(err))
 	}
-	for _, name := range keys.end() {
+	for _, name := range keys {
 		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
 	}
 	return nil
@@ -219,22 +243,18 @@ func adviseVariant(err error, known names) {
 	}
 }
 
-// A sizeWatcher counts how much a builder has grown whenever it reads more text. The builder drops its rows now and
-// then, so the count misses some.
+// A sizeWatcher counts how much a builder has grown whenever it reads more text.
 type sizeWatcher struct {
-	builder *records.JSONBuilder
+	rows    *rowbuild.Builder
 	columns *columns
-	last    int   // size of the builder
+	last    int64 // size of all rows that the builder has had
 	err     error // the rows are too large
 }
 
 // Write implements [io.Writer].
 func (w *sizeWatcher) Write(p []byte) (int, error) {
-	size := w.builder.Size()
-	if size < w.last {
-		w.last = 0
-	}
-	w.err = w.columns.count(int64(size - w.last))
+	size := w.rows.Discarded + int64(w.rows.Root.Size())
+	w.err = w.columns.count(size - w.last)
 	w.last = size
 	return len(p), w.err
 }

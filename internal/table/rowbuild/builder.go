@@ -30,11 +30,14 @@ type Options struct {
 // Its methods take a text and the position of a value in it, and return the position after the value. After a fault,
 // the columns have parts of a row.
 type Builder struct {
-	Options  Options
-	Root     *Column
+	Options   Options
+	Root      *Column
+	Discarded int64 // the sizes of all rows that Discard has dropped
+
 	optional []optionalColumn
-	scratch  []byte // the last string that had escapes
-	lower    []byte // the last key in lower case
+	scratch  []byte       // the last string that had escapes
+	lower    []byte       // the last key in lower case
+	onKey    func([]byte) // see WatchKeys; may be nil
 
 	depth int      // of the value that is being read
 	work  int      // values since the last check of the size
@@ -100,6 +103,7 @@ func (p *Builder) Flush(mem memory.Allocator) arrow.RecordBatch {
 // Discard drops the rows, and leaves the types of new columns open.
 func (p *Builder) Discard() {
 	p.Root.rememberIntegers()
+	p.Discarded += int64(p.Root.Size())
 	p.Root.Truncate(0)
 }
 

@@ -88,6 +88,23 @@ func TestMissingKeysAreNulls(t *testing.T) {
 	})
 }
 
+func TestKeysAreReportedOnceForEachWatcher(t *testing.T) {
+	row, _ := schema.ParseType("struct<a int, b struct<c int>, unused int>")
+	p := NewBuilder(row.Nested.Fields, Options{IgnoreUnknown: true})
+	for range 2 {
+		var keys []string
+		p.WatchKeys(func(key []byte) { keys = append(keys, string(key)) })
+		for _, line := range []string{`{"B":{"c":1}}`, `{"\u0061":null, "b":{"d":1}}`, `{"a":1,"other":2}`} {
+			if f := p.AddLine([]byte(line)); f != nil {
+				t.Fatal(f.Reason)
+			}
+		}
+		if got := strings.Join(keys, " "); got != "B a other" {
+			t.Errorf("got %s", got)
+		}
+	}
+}
+
 func TestAVariantMayBeLargeOrDeep(t *testing.T) {
 	fields := []*schema.Field{{Name: "v", Type: schema.Type{Kind: schema.Variant}, Nullable: true}}
 	line := func(depth, bytes int) []byte {

@@ -11,7 +11,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -30,7 +29,7 @@ type Column struct {
 	open        bool        // the type is inferred and no batch has it yet, so it may still change
 	inferred    bool        // the values have decided the type, so no value is converted to it
 	lostInteger int64       // an integer that was dropped while the type was open, and that a double would change; or 0
-	key         string      // the name as JSON usually has it: "name":
+	key         []byte      // the text before the last value of the field in JSON, such as `"name": `; may be empty
 
 	Len       int
 	nulls     []span  // ascending
@@ -137,7 +136,6 @@ func (c *Column) setType(t schema.Type) {
 
 // add adds a field to a struct.
 func (c *Column) add(child *Column) {
-	child.key = string(jsonscan.Quote(nil, child.Field.Name)) + ":"
 	c.byName[strings.ToLower(child.Field.Name)] = len(c.Children)
 	c.Children = append(c.Children, child)
 	if child.Required {
@@ -204,10 +202,12 @@ func (c *Column) isNull(i int) bool {
 	return k > 0 && i < int(c.nulls[k-1].to)
 }
 
-// appendBits appends the low bytes of v to a column whose values have at most 8 bytes.
+// appendBits appends the low bytes of v to a column whose values have a fixed width. For a decimal, v is unscaled.
 func (c *Column) appendBits(v int64) {
-	c.Len++
 	switch c.Width {
+	case 16:
+		c.AppendDecimal(decimal128.FromI64(v))
+		return
 	case 8:
 		c.Data = binary.NativeEndian.AppendUint64(c.Data, uint64(v))
 	case 4:
@@ -216,6 +216,19 @@ func (c *Column) appendBits(v int64) {
 		c.Data = binary.NativeEndian.AppendUint16(c.Data, uint16(v))
 	default:
 		c.Data = append(c.Data, byte(v))
+	}
+	c.Len++
+}
+
+// appendAllBits is like appendBits, for many values.
+func (c *Column) appendAllBits(values []int64) {
+	if c.Width == 8 {
+		c.Data = append(c.Data, arrow.GetBytes(values)...)
+		c.Len += len(values)
+		return
+	}
+	for _, v := range values {
+		c.appendBits(v)
 	}
 }
 
@@ -238,6 +251,12 @@ func (c *Column) AppendDecimal(v decimal128.Num) {
 // AppendBytes appends a string or a binary value.
 func (c *Column) AppendBytes(v []byte) {
 	c.Data = append(c.Data, v...)
+	c.EndAt(len(c.Data))
+}
+
+// appendShort is like AppendBytes, but may read the spare capacity of v.
+func (c *Column) appendShort(v []byte) {
+	c.Data = AppendShort(c.Data, v)
 	c.EndAt(len(c.Data))
 }
 

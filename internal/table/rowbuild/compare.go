@@ -71,7 +71,7 @@ func (n number) compare(other number) int {
 	}
 	return n.sign() * cmp.Or(
 		cmp.Compare(n.count+n.exponent, other.count+other.exponent), // the place of the first digit
-		bytes.Compare(withoutPoint(n.digits), withoutPoint(other.digits)),
+		bytes.Compare(n.appendDigits(nil), other.appendDigits(nil)),
 	)
 }
 

@@ -16,10 +16,29 @@ var ErrEncoding = errors.New("the text is cut off inside a character, or has byt
 
 // ToUTF8 returns a text in UTF-8. A byte order mark overrides the encoding, and is removed. With [encoding.Nop], other
 // bytes pass unchecked. Reading fails with [ErrEncoding] where the decoder would replace bytes.
+//
+// ToUTF8 waits for the first bytes of the text. If they need no decoder, the text isn't copied on its way.
 func ToUTF8(text io.Reader, from encoding.Encoding) io.Reader {
+	const utf8Mark = "\ufeff"
 	buffered := bufio.NewReaderSize(text, 64<<10) // the decoder asks for only 4 KiB at a time
-	return transform.NewReader(buffered, exact{unicode.BOMOverride(from.NewDecoder())})
+	text = buffered
+	switch head, err := buffered.Peek(len(utf8Mark)); {
+	case err != nil: // Peek has taken the error
+		text = io.MultiReader(bytes.NewReader(head), Failing{Err: err})
+	case string(head) == utf8Mark:
+		_, _ = buffered.Discard(len(head)) // they are buffered
+		return buffered
+	case from == encoding.Nop && head[0] < 0xfe: // the marks of UTF-16 are FE FF and FF FE
+		return buffered
+	}
+	return transform.NewReader(text, exact{unicode.BOMOverride(from.NewDecoder())})
 }
+
+// Failing is a reader that has only an error.
+type Failing struct{ Err error }
+
+// Read implements [io.Reader].
+func (f Failing) Read([]byte) (int, error) { return 0, f.Err }
 
 // exact is a decoder that fails instead of inventing U+FFFD. Those of x/text have no such option.
 type exact struct{ transform.Transformer }

@@ -1,5 +1,5 @@
 // Package rowbuild turns values into the columns of record batches. Package records gives it JSON lines, texts and the
-// fields of structs. The command's CSV parser gives it single values.
+// fields of structs. The command's CSV parser gives it the fields of a column.
 //
 //	JSON line ── AddLine ─────────────┐
 //	texts ────── AddTexts ────────────┤

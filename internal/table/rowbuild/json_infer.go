@@ -94,9 +94,6 @@ func (p *Builder) infer(c *Column, s []byte, i int) *Fault {
 }
 
 func numberType(s []byte, i int) schema.Type {
-	if _, end := smallInteger(s, i); end > i {
-		return schema.Type{Kind: schema.Long}
-	}
 	end := jsonscan.SkipNumber(s, i)
 	if end < 0 || end-i > maxDigits+1 || strings.ContainsAny(View(s[i:end]), ".eE") {
 		return schema.Type{Kind: schema.Double}
@@ -159,6 +156,9 @@ func (c *Column) rememberIntegers() {
 	}
 }
 
+// SafeDigits is the number of decimal digits that a double always keeps.
+const SafeDigits = 15
+
 // checkInferred refuses the value at i if the inferred type of its column would change it.
 func (c *Column) checkInferred(s []byte, i int) *Fault {
 	isString := jsonscan.At(s, i) == '"'
@@ -178,8 +178,7 @@ func (c *Column) checkInferred(s []byte, i int) *Fault {
 		return Faultf("earlier values make the column a %s, and this is the string %s: write all values alike, or "+
 			"give the column a type", c.Type, Shown(text[1:len(text)-1]))
 	}
-	const safeDigits = 15 // a double keeps that many
-	if n, ok := ParseNumber(text); ok && (len(text) > safeDigits || !n.plain) && !n.survivesDouble(text) {
+	if n, ok := ParseNumber(text); ok && (len(text) > SafeDigits || !n.plain) && !n.survivesDouble(text) {
 		return Faultf("a double can't hold %s exactly: give the column a decimal type, or the type double to round it",
 			Shown(text))
 	}

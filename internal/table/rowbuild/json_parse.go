@@ -3,6 +3,7 @@ package rowbuild
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
@@ -45,6 +46,7 @@ func (p *Builder) AppendJSON(c *Column, s []byte) *Fault {
 
 // appendJSON is like AppendJSON, but leaves the fields that objects lack short.
 func (p *Builder) appendJSON(c *Column, s []byte) *Fault {
+	s = slices.Clip(s) // the caller may be writing the bytes after it
 	p.depth = 0
 	i, f := p.value(c, s, jsonscan.Space(s, 0))
 	if f != nil {
@@ -56,7 +58,47 @@ func (p *Builder) appendJSON(c *Column, s []byte) *Fault {
 	return nil
 }
 
+// value appends the value at i, which may follow white space. A plain value that fits its column changes no type, so it
+// needs no other checks.
 func (p *Builder) value(c *Column, s []byte, i int) (int, *Fault) {
+	switch kind, first := c.Type.Kind, jsonscan.At(s, i); {
+	case first == '"' && kind == schema.String:
+		end, isPlain := jsonscan.SkipString(s, i, jsonscan.Plain)
+		if isPlain && c.hasRoomFor(end-i-len(`""`)) {
+			c.appendShort(s[i+1 : end-1])
+			return end, nil
+		}
+	case first == '"' && IsTime(kind):
+		if v, end := c.plainTime(s, i+1); jsonscan.At(s, end) == '"' {
+			c.appendBits(v)
+			return end + 1, nil
+		}
+	case IsInteger(kind):
+		if v, end := c.plainInteger(s, i); endsNumber(s, end) {
+			c.appendBits(v)
+			return end, nil
+		}
+	case IsNumber(kind):
+		if v, end := c.plainFraction(s, i); endsNumber(s, end) && (!c.inferred || end-i <= SafeDigits) {
+			c.appendBits(v)
+			return end, nil
+		}
+	case kind == schema.Boolean:
+		if v, end := c.plainBoolean(s, i); end != notPlain {
+			c.appendBits(v)
+			return end, nil
+		}
+	}
+	return p.anyValue(c, s, jsonscan.Space(s, i))
+}
+
+// endsNumber reports whether a plain number that ends at a position is all of the JSON number.
+func endsNumber(s []byte, end int) bool {
+	return uint(end) < uint(len(s)) && s[end] != '.' && s[end]|0x20 != 'e'
+}
+
+// anyValue appends the value at i, or explains what is wrong with it.
+func (p *Builder) anyValue(c *Column, s []byte, i int) (int, *Fault) {
 	first := jsonscan.At(s, i)
 	if c.open {
 		if f := p.infer(c, s, i); f != nil {
@@ -81,10 +123,6 @@ func (p *Builder) value(c *Column, s []byte, i int) (int, *Fault) {
 		return p.object(c, s, i)
 	case first == '{' && kind == schema.Map, first == '[' && (kind == schema.Array || kind == schema.Map):
 		return p.list(c, s, i)
-	case IsInteger(kind):
-		if v, end := smallInteger(s, i); end > i && c.AppendInt(v) {
-			return end, nil
-		}
 	}
 	end := skipValue(s, i)
 	if end < 0 {
@@ -132,25 +170,6 @@ func skipValue(s []byte, i int) int {
 	return end
 }
 
-// smallInteger reads an integer of up to 18 digits. For any other value, end is i.
-func smallInteger(s []byte, i int) (v int64, end int) {
-	start := i
-	if jsonscan.At(s, i) == '-' {
-		start++
-	}
-	for end = start; end < len(s) && s[end]-'0' <= 9; end++ {
-		v = v*10 + int64(s[end]-'0')
-	}
-	if n, next := end-start, jsonscan.At(s, end); n == 0 || n > 18 || n > 1 && s[start] == '0' || next == '.' ||
-		next|0x20 == 'e' {
-		return 0, i
-	}
-	if start > i {
-		v = -v
-	}
-	return v, end
-}
-
 // string reads a string. Its characters are valid until the next call.
 func (p *Builder) string(s []byte, i int) (text []byte, end int, f *Fault) {
 	end, plain := jsonscan.SkipString(s, i, jsonscan.Plain)
@@ -179,65 +198,60 @@ func (p *Builder) key(s []byte, i int) (key []byte, end int, f *Fault) {
 	return key, i + 1, nil
 }
 
-// each calls item with the position of each member or element of the object or array at i.
-func (p *Builder) each(s []byte, i int, item func(i int) (int, *Fault)) (_ int, f *Fault) {
+// enter begins the object or array at i. It returns the position of its first item, if it has one.
+func (p *Builder) enter(s []byte, i int) (_ int, hasItem bool, _ *Fault) {
 	p.depth++
 	if p.depth > jsonscan.MaxDepth {
-		return i, notJSON(fmt.Sprintf("values nest deeper than the limit of %d levels", jsonscan.MaxDepth))
+		return i, false, notJSON(fmt.Sprintf("values nest deeper than the limit of %d levels", jsonscan.MaxDepth))
 	}
-	closing := s[i] + 2 // ']' is '[' + 2, '}' is '{' + 2
-	if i = jsonscan.Space(s, i+1); jsonscan.At(s, i) != closing {
-		for {
-			if i, f = item(i); f != nil {
-				return i, f
-			}
-			if i = jsonscan.Space(s, i); jsonscan.At(s, i) != ',' {
-				break
-			}
-			i = jsonscan.Space(s, i+1)
+	first := jsonscan.Space(s, i+1)
+	return first, jsonscan.At(s, first) != closing(s[i]), nil
+}
+
+// closing returns the bracket that closes an object or an array. ']' is '[' + 2, and '}' is '{' + 2.
+func closing(opening byte) byte { return opening + 2 }
+
+// nextItem takes the position after an item. It returns the position after the comma, or that of the closing bracket.
+func nextItem(s []byte, i int) (_ int, hasItem bool) {
+	for ; i < len(s); i++ {
+		switch s[i] {
+		case ',':
+			return i + 1, true
+		case ' ', '\t', '\n', '\r':
+		default:
+			return i, false
 		}
-		if jsonscan.At(s, i) != closing {
-			return i, syntaxFault(s, i)
-		}
+	}
+	return i, false
+}
+
+// leave ends an object or an array, whose closing bracket must be at i.
+func (p *Builder) leave(s []byte, i int, opening byte) (int, *Fault) {
+	if jsonscan.At(s, i) != closing(opening) {
+		return i, syntaxFault(s, i)
 	}
 	p.depth--
 	return i + 1, nil
 }
 
+// each calls item with the position of each member or element of the object or array at i.
+func (p *Builder) each(s []byte, i int, item func(i int) (int, *Fault)) (int, *Fault) {
+	opening := s[i]
+	i, hasItem, f := p.enter(s, i)
+	if f != nil {
+		return i, f
+	}
+	for ; hasItem; i, hasItem = nextItem(s, i) {
+		if i, f = item(jsonscan.Space(s, i)); f != nil {
+			return i, f
+		}
+	}
+	return p.leave(s, i, opening)
+}
+
 // object appends an object to a struct column.
 func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
-	next := 0 // keys mostly come in the order of the fields
-	i, f := p.each(s, i, func(i int) (_ int, f *Fault) {
-		if next < len(c.Children) && strings.HasPrefix(View(s[i:]), c.Children[next].key) {
-			i += len(c.Children[next].key)
-		} else {
-			var key []byte
-			if key, i, f = p.key(s, i); f != nil {
-				return i, f
-			}
-			if next, f = p.find(c, key, jsonscan.At(s, jsonscan.Space(s, i)) == 'n'); f != nil {
-				return i, f.In(strings.ToValidUTF8(string(key[:min(len(key), 100)]), ""))
-			}
-			if next < 0 {
-				next = 0
-				i = skipValue(s, jsonscan.Space(s, i))
-				if i < 0 {
-					return i, syntaxFault(s, ^i)
-				}
-				return i, nil
-			}
-		}
-		child := c.Children[next]
-		next++
-		if child.Len > c.Len {
-			return i, Faultf("the object has the key twice, perhaps in different letter cases").In(child.Field.Name)
-		}
-		child.padTo(c.Len)
-		if i, f = p.value(child, s, jsonscan.Space(s, i)); f != nil {
-			f.In(child.Field.Name)
-		}
-		return i, f
-	})
+	i, f := p.members(c, s, i)
 	if f == nil && c == p.Root {
 		f = p.leaveOutOptional()
 	}
@@ -248,6 +262,70 @@ func (p *Builder) object(c *Column, s []byte, i int) (int, *Fault) {
 	}
 	c.Len++
 	return i, f
+}
+
+// members appends the values of an object to the fields of a struct column. Most values pass through its loop, so it
+// doesn't use each, which costs a call for each item.
+func (p *Builder) members(c *Column, s []byte, i int) (int, *Fault) {
+	i, hasItem, f := p.enter(s, i)
+	if f != nil {
+		return i, f
+	}
+	for next := 0; hasItem; i, hasItem = nextItem(s, i) { // keys mostly come in the order of the fields
+		if next < len(c.Children) && c.Children[next].hasKey(s[i:]) {
+			i += len(c.Children[next].key)
+		} else if next, i, f = p.field(c, s, i); f != nil {
+			return i, f
+		} else if next < 0 {
+			next = 0
+			if i = skipValue(s, i); i < 0 {
+				return i, syntaxFault(s, ^i)
+			}
+			continue
+		}
+		child := c.Children[next]
+		next++
+		if child.Len > c.Len {
+			return i, Faultf("the object has the key twice, perhaps in different letter cases").In(child.Field.Name)
+		}
+		child.padTo(c.Len)
+		if i, f = p.value(child, s, i); f != nil {
+			return i, f.In(child.Field.Name)
+		}
+	}
+	return p.leave(s, i, '{')
+}
+
+// hasKey reports whether a text begins with the key by which the field was named last.
+func (c *Column) hasKey(text []byte) bool { return len(c.key) > 0 && bytes.HasPrefix(text, c.key) }
+
+// field reads the key after position i, and its colon. It returns the result of find, and the position of the value.
+func (p *Builder) field(c *Column, s []byte, i int) (k, end int, f *Fault) {
+	key, end, f := p.key(s, jsonscan.Space(s, i))
+	if f != nil {
+		return 0, end, f
+	}
+	end = jsonscan.Space(s, end)
+	if k, f = p.find(c, key, jsonscan.At(s, end) == 'n'); f != nil {
+		return 0, end, f.In(strings.ToValidUTF8(string(key[:min(len(key), 100)]), ""))
+	}
+	if c == p.Root && p.onKey != nil && (k < 0 || len(c.Children[k].key) == 0) {
+		p.onKey(key)
+	}
+	if k >= 0 {
+		child := c.Children[k]
+		child.key = append(child.key[:0], s[i:end]...)
+	}
+	return k, end, nil
+}
+
+// WatchKeys makes the builder report the keys of the lines from now on, because a schema can't show which keys no line
+// has. watch gets each key that is ignored, and the first key for each column. A key is valid during the call.
+func (p *Builder) WatchKeys(watch func(key []byte)) {
+	p.onKey = watch
+	for _, c := range p.Root.Children {
+		c.key = nil
+	}
 }
 
 // find returns the position of the field that a key names in any letter case, or -1 if the key is to be ignored.

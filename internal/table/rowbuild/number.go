@@ -131,23 +131,36 @@ func (n number) float(text []byte, bits int) (float64, bool) {
 // equals reports whether a text has the digits and the exponent of n.
 func (n number) equals(text []byte) bool {
 	other, _ := ParseNumber(text)
-	return other.exponent == n.exponent && bytes.Equal(withoutPoint(other.digits), withoutPoint(n.digits))
+	var mine, others [32]byte
+	return other.exponent == n.exponent && bytes.Equal(other.appendDigits(others[:0]), n.appendDigits(mine[:0]))
 }
 
-// survivesDouble reports whether a double gives the number back as it was written: in its shortest form, or at the
-// length of a fraction, as %.17g prints it. This is stricter than [number.float]: 99999999999999.99 comes back with
-// .98, and 1152921504606847000 is stored as 1152921504606846976.
+// survivesDouble reports whether a double gives the number back as it was written. This is stricter than
+// [number.float]: 99999999999999.99 comes back with .98, and 1152921504606847000 is stored as 1152921504606846976.
 func (n number) survivesDouble(text []byte) bool {
 	v, err := strconv.ParseFloat(View(text), 64)
 	if err != nil {
 		return false
 	}
-	var buffer [32]byte
-	isShortest := n.equals(strconv.AppendFloat(buffer[:0], v, 'e', -1, 64))
 	if isInteger := n.plain && n.exponent >= 0; isInteger {
-		return isShortest && n.equals(govalue.AppendFloatDigits(buffer[:0], v, 64))
+		var buffer [32]byte
+		return n.isPrinted(v, shortest) && n.equals(govalue.AppendFloatDigits(buffer[:0], v, 64))
 	}
-	return isShortest || n.equals(strconv.AppendFloat(buffer[:0], v, 'e', n.count-1, 64))
+	return n.IsTextOf(v)
+}
+
+// IsTextOf reports whether a double is printed with the digits of n: in its shortest form, or at the length of n, as
+// %.17g prints it.
+func (n number) IsTextOf(v float64) bool {
+	return n.isPrinted(v, shortest) || n.isPrinted(v, n.count-1)
+}
+
+// shortest is the precision with which package strconv prints only the digits that identify a float.
+const shortest = -1
+
+func (n number) isPrinted(v float64, precision int) bool {
+	var buffer [32]byte
+	return n.equals(strconv.AppendFloat(buffer[:0], v, 'e', precision, 64))
 }
 
 // ExactFloat returns the float from which [govalue.AppendFloatDigits] gives an integer or a decimal back, if there
@@ -158,7 +171,11 @@ func ExactFloat(text []byte, bits int) (float64, bool) {
 	return v, err == nil && n.equals(govalue.AppendFloatDigits(make([]byte, 0, 32), v, bits))
 }
 
-func withoutPoint(digits []byte) []byte { return bytes.Replace(digits, []byte("."), nil, 1) }
+// appendDigits appends the digits of n without their point.
+func (n number) appendDigits(dst []byte) []byte {
+	whole, fraction, _ := bytes.Cut(n.digits, []byte("."))
+	return append(append(dst, whole...), fraction...)
+}
 
 // notFinite returns the float that a word such as NaN or -Infinity stands for.
 func notFinite(text []byte) (float64, bool) {
@@ -191,8 +208,7 @@ func IsNumber(k schema.Kind) bool  { return k >= schema.Byte && k <= schema.Deci
 
 // AppendNumber appends a number to a column of integers, floats or decimals.
 func (c *Column) AppendNumber(text []byte) *Fault {
-	if isInt := IsInteger(c.Type.Kind); isInt && c.plainInteger(text, 0, endOfText) > 0 ||
-		!isInt && c.plainFraction(text, 0, endOfText) > 0 {
+	if c.appendPlain(text) {
 		return nil
 	}
 	return c.appendAnyNumber(text)

@@ -3,30 +3,48 @@ package rowbuild
 import (
 	"encoding/binary"
 	"math"
-	"math/bits"
-	"slices"
-	"unicode/utf8"
-
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
+	"strings"
+	"time"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
 	"github.com/deltaskip/deltaskip/internal/value/jsonscan"
+	"github.com/deltaskip/deltaskip/internal/value/valuetext"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
 // Most values are plain: -12, 0.25, 2026-01-31, 2026-01-31T12:00:00.5Z. The methods here read only such forms, in one
-// pass. Each takes a text, the position of a value, and the byte that must follow the value. It appends the value, and
-// returns the position of that byte. In any other case it appends nothing, and returns 0. Then the general code reads
-// the value, or explains what is wrong with it.
+// pass. Each takes a text and the position of a value. It returns the value for appendBits, and the position after it.
+// The caller checks that the value ends there. For any other form, the position is negative. Then the general code
+// reads the value, or explains what is wrong with it.
 
-// endOfText stands for the byte after the last one.
-const endOfText = -1
+// notPlain is the position after a value that isn't plain.
+const notPlain = -1
 
-func endsAt(s []byte, i, end int) bool {
-	if uint(i) < uint(len(s)) {
-		return int(s[i]) == end
+// A plainReader is one of these methods.
+type plainReader func(c *Column, s []byte, i int) (v int64, end int)
+
+// plainReader returns the method for the plain values of the column, or nil if it has none.
+func (c *Column) plainReader() plainReader {
+	switch kind := c.Type.Kind; {
+	case IsInteger(kind):
+		return (*Column).plainInteger
+	case IsNumber(kind):
+		return (*Column).plainFraction
+	case IsTime(kind):
+		return (*Column).plainTime
+	case kind == schema.Boolean:
+		return (*Column).plainBoolean
 	}
-	return end == endOfText
+	return nil
+}
+
+// appendPlain appends a text if all of it is a plain value. The column has numbers, times or booleans.
+func (c *Column) appendPlain(text []byte) bool {
+	v, end := c.plainReader()(c, text, 0)
+	if end == len(text) {
+		c.appendBits(v)
+	}
+	return end == len(text)
 }
 
 // moreDigits appends the digits from s[i] on to v, and returns the position after them. v may overflow.
@@ -37,177 +55,149 @@ func moreDigits(v uint64, s []byte, i int) (uint64, int) {
 	return v, i
 }
 
-func (c *Column) plainInteger(s []byte, i, end int) int {
+// isPlainWhole reports whether there are digits from i to end, without a leading zero. JSON forbids that zero, and in
+// other text it may be part of a code.
+func isPlainWhole(s []byte, i, end int) bool { return end == i+1 || end > i && s[i] != '0' }
+
+func (c *Column) plainInteger(s []byte, i int) (int64, int) {
 	var minus uint64
 	if jsonscan.At(s, i) == '-' {
 		minus, i = math.MaxUint64, i+1
 	}
-	v, next := moreDigits(0, s, i)
-	if next == i || next-i > 18 || !endsAt(s, next, end) || v>>((8*c.Width-1)&63) != 0 {
-		return 0
+	v, end := moreDigits(0, s, i)
+	if !isPlainWhole(s, i, end) || end-i > 18 || v>>((8*c.Width-1)&63) != 0 {
+		return 0, notPlain
 	}
-	c.appendBits(int64(v ^ minus - minus))
-	return next
+	return int64(v ^ minus - minus), end
 }
 
 // plainFraction is for columns of floats and decimals.
-func (c *Column) plainFraction(s []byte, i, end int) int {
+func (c *Column) plainFraction(s []byte, i int) (int64, int) {
 	var minus uint64
 	if jsonscan.At(s, i) == '-' {
 		minus, i = math.MaxUint64, i+1
 	}
-	v, next := moreDigits(0, s, i)
-	whole, fraction := next-i, 0
-	if jsonscan.At(s, next) == '.' {
-		v, next = moreDigits(v, s, next+1)
-		fraction = next - i - whole - 1
+	v, end := moreDigits(0, s, i)
+	if !isPlainWhole(s, i, end) {
+		return 0, notPlain
 	}
-	if whole == 0 || whole+fraction > 19 || !endsAt(s, next, end) {
-		return 0
+	whole, fraction := end-i, 0
+	if jsonscan.At(s, end) == '.' {
+		v, end = moreDigits(v, s, end+1)
+		fraction = end - i - whole - 1
+	}
+	if s[end-1] == '.' || whole+fraction > 19 {
+		return 0, notPlain
 	}
 	// The limits of floats are those of number.float. One division of two exact floats gives the nearest float.
 	switch kind, scale := c.Type.Kind, int(c.Type.Scale); {
 	case kind == schema.Double && v < 1e15:
-		c.appendBits(int64(math.Float64bits(float64(int64(v))/float64(PowersOfTen[fraction])) | minus<<63))
+		return int64(math.Float64bits(float64(int64(v))/float64(PowersOfTen[fraction])) | minus<<63), end
 	case kind == schema.Double && v < 1e17 && fraction > 0 && v%10 != 0:
-		c.appendBits(int64(math.Float64bits(quotient(v, uint64(PowersOfTen[fraction]))) | minus<<63))
+		return int64(math.Float64bits(valuetext.Quotient(v, fraction, 64)) | minus<<63), end
 	case kind == schema.Float && v < 1e6 && fraction <= 10:
-		c.appendBits(int64(uint64(math.Float32bits(float32(v)/float32(PowersOfTen[fraction]))) | minus<<31))
+		return int64(uint64(math.Float32bits(float32(v)/float32(PowersOfTen[fraction]))) | minus<<31), end
 	case kind == schema.Decimal && fraction <= scale && whole+scale <= min(int(c.Type.Precision), 18):
-		c.AppendDecimal(decimal128.FromI64(int64(v^minus-minus) * PowersOfTen[scale-fraction]))
-	default:
-		return 0
+		return int64(v^minus-minus) * PowersOfTen[scale-fraction], end
 	}
-	return next
-}
-
-// quotient returns the float nearest to a/b, for 0 < a < 2^62.
-func quotient(a, b uint64) float64 {
-	up, down := bits.LeadingZeros64(a)-2, bits.LeadingZeros64(b)
-	q, rest := bits.Div64(a<<up, 0, b<<down) // q has 62 or 63 bits, so its last bit only breaks ties
-	return math.Ldexp(float64(int64(q|min(rest, 1))), down-up-64)
+	return 0, notPlain
 }
 
 // pairs reads four pairs of characters such as "12:34:56", which form describes with 0 for each digit. Byte k of the
 // result has the value of the two digits from position k on.
 func pairs(s []byte, form string) (values uint64, ok bool) {
 	w := binary.LittleEndian.Uint64(s) ^ binary.LittleEndian.Uint64([]byte(form))
-	const marks = 0x0000ff0000ff0000
+	const ones, marks = 0x0101010101010101, 0x0000ff0000ff0000
 	return w*10 + w>>8, (w|(w+6*ones))&(0xf0*ones)|w&marks == 0
 }
 
-func (c *Column) plainTime(s []byte, i, end int) int {
-	text, kind := s[i:], c.Type.Kind
-	if len(text) < 10 || text[0]-'0' > 9 || text[1]-'0' > 9 {
-		return 0
+// PlainDate reads a date such as 2026-01-31 at the start of a text. It reports false unless the date exists.
+func PlainDate(text []byte) (year int64, month, day int, ok bool) {
+	if len(text) < len(time.DateOnly) || text[0]-'0' > 9 || text[1]-'0' > 9 {
+		return 0, 0, 0, false
 	}
 	p, ok := pairs(text[2:], "00-00-00")
-	year := int64(text[0]-'0')*1000 + int64(text[1]-'0')*100 + int64(p&0xff)
-	month := int(p >> 24 & 0xff)
-	day := int(p >> 48 & 0xff)
-	if !ok || month < 1 || month > 12 || day < 1 || day > 28 && day > civil.DaysIn(year, month) {
-		return 0
+	year = int64(text[0]-'0')*1000 + int64(text[1]-'0')*100 + int64(p&0xff)
+	month = int(p >> 24 & 0xff)
+	day = int(p >> 48 & 0xff)
+	if !ok || month < 1 || month > 12 || day < 1 {
+		return 0, 0, 0, false
 	}
-	v, n := civil.Days(year, month, day), 10
-	if kind != schema.Date {
-		if len(text) < 19 || text[10] != 'T' && text[10] != ' ' {
-			return 0
-		}
-		p, ok := pairs(text[11:], "00:00:00")
-		hour := int64(p & 0xff)
-		minute := int64(p >> 24 & 0xff)
-		second := int64(p >> 48 & 0xff)
-		if !ok || hour > 23 || minute > 59 || second > 59 {
-			return 0
-		}
-		v = (v*SecondsPerDay + hour*3600 + minute*60 + second) * 1e6
-		n = 19
-		if jsonscan.At(text, n) == '.' {
-			var fraction uint64
-			if fraction, n = moreDigits(0, text, 20); n == 20 || n > 26 {
-				return 0
-			}
-			v += int64(fraction) * PowersOfTen[26-n]
-		}
-	}
-	if kind == schema.Timestamp {
-		n++
-		if jsonscan.At(text, n-1) != 'Z' {
-			return 0
-		}
-	}
-	if !endsAt(text, n, end) {
-		return 0
-	}
-	c.appendBits(v)
-	return i + n
+	return year, month, day, day <= int(usualDays[month]) || day <= civil.DaysIn(year, month)
 }
 
-func (c *Column) plainBoolean(s []byte, i, end int) int {
-	for v, word := range [...]string{"false", "true"} {
-		if next := i + len(word); next < len(s) && View(s[i:next]) == word && endsAt(s, next, end) {
-			c.appendBits(int64(v))
-			return next
-		}
+// usualDays has the days of each month in a year without a leap day.
+var usualDays = [...]uint8{1: 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
+
+// PlainClock reads a time such as T12:00:00.5 after a date. A blank may stand for the T. It returns the microseconds
+// since midnight, and the length of the time, which is 0 for any other form.
+func PlainClock(text []byte) (micros int64, length int) {
+	const whole, fractionDigits = len("T12:00:00"), 6
+	if len(text) < whole || text[0] != 'T' && text[0] != ' ' {
+		return 0, 0
+	}
+	p, ok := pairs(text[1:], "00:00:00")
+	hour := int64(p & 0xff)
+	minute := int64(p >> 24 & 0xff)
+	second := int64(p >> 48 & 0xff)
+	if !ok || hour > 23 || minute > 59 || second > 59 {
+		return 0, 0
+	}
+	micros = (hour*3600 + minute*60 + second) * 1e6
+	if jsonscan.At(text, whole) != '.' {
+		return micros, whole
+	}
+	fraction, length := moreDigits(0, text, whole+1)
+	digits := length - whole - 1
+	if digits == 0 || digits > fractionDigits {
+		return 0, 0
+	}
+	return micros + int64(fraction)*PowersOfTen[fractionDigits-digits], length
+}
+
+// UTCLength returns the length of the offset Z, +00 or +00:00 at the start of a text, or 0.
+func UTCLength(text []byte) int {
+	switch s := View(text); {
+	case strings.HasPrefix(s, "Z"):
+		return len("Z")
+	case strings.HasPrefix(s, "+00:00"):
+		return len("+00:00")
+	case strings.HasPrefix(s, "+00"):
+		return len("+00")
 	}
 	return 0
 }
 
-// Eight bytes 0x01, and eight bytes 0x80.
-const ones, highBits = 0x0101010101010101, 0x8080808080808080
+func (c *Column) plainTime(s []byte, i int) (int64, int) {
+	year, month, day, ok := PlainDate(s[i:])
+	if !ok {
+		return 0, notPlain
+	}
+	days := civil.Days(year, month, day)
+	i += len(time.DateOnly)
+	if c.Type.Kind == schema.Date {
+		return days, i
+	}
+	micros, length := PlainClock(s[i:])
+	if length == 0 {
+		return 0, notPlain
+	}
+	i += length
+	if c.Type.Kind == schema.Timestamp {
+		if length = UTCLength(s[i:]); length == 0 {
+			return 0, notPlain
+		}
+		i += length
+	}
+	return days*SecondsPerDay*1e6 + micros, i
+}
 
-// plainString reads a string as [Writer.PutPlain] describes it.
-//
-// It copies eight bytes at a time, and looks for the end in the same word. (x-ones)&^x has the high bit of the first
-// zero byte of x, so with x = w^stop that is the first delimiter or quote. (w-below)&^w does the same for the first
-// control character. A borrow may also mark later bytes, so only the lowest mark counts. In "ab,cd,ef" it is in byte 2:
-// two bytes stay in the column, and the next value overwrites the other six. The test for a zero byte is Alan Mycroft's
-// (Warren, Hacker's Delight, 6-1).
-func (c *Column) plainString(s []byte, i, end int, delimiter byte) int {
-	stop, below := uint64(delimiter)*ones, uint64(' '*ones) // the scan stops at this byte, and at all below that one
-	quoted := s[i] == '"'
-	if quoted {
-		stop = '"' * ones
-		below = 0
-		i = i + 1
+func (c *Column) plainBoolean(s []byte, i int) (int64, int) {
+	switch rest := View(s[i:]); {
+	case strings.HasPrefix(rest, "true"):
+		return 1, i + len("true")
+	case strings.HasPrefix(rest, "false"):
+		return 0, i + len("false")
 	}
-	data := c.Data
-	first := jsonscan.At(s, i)
-	high := uint64(0)
-	for {
-		if len(s)-i <= 8 {
-			return 0
-		}
-		w, at := jsonscan.Load(s, i), len(data)
-		data = slices.Grow(data, 8)[:at+8]
-		binary.LittleEndian.PutUint64(data[at:], w)
-		found := ((w^stop-ones)&^(w^stop) | (w-below)&^w) & highBits // its lowest bit is exact
-		high |= w
-		if found == 0 {
-			i += 8
-			continue
-		}
-		n := bits.TrailingZeros64(found) / 8
-		data = data[:at+n]
-		i = i + n
-		if !quoted {
-			break
-		}
-		i++
-		if s[i] != '"' {
-			break
-		}
-		data = append(data, '"')
-		i = i + 1
-	}
-	text := data[len(c.Data):]
-	switch {
-	case int(s[i]) != end, len(text) == 0, c.MaxLength > 0 && len(text) > c.MaxLength, quoted && first == '\'':
-		return 0
-	case !quoted && (first == ' ' || s[i-1] == ' '), high&highBits != 0 && !utf8.Valid(text):
-		return 0
-	}
-	c.Data = data
-	c.EndAt(len(data))
-	return i
+	return 0, notPlain
 }

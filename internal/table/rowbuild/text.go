@@ -46,7 +46,7 @@ func (p *Builder) AppendText(c *Column, text []byte) *Fault {
 func (p *Builder) text(c *Column, text []byte) *Fault {
 	switch kind := c.Type.Kind; {
 	case kind == schema.String:
-		if c.MaxLength > 0 && len(text) > c.MaxLength && utf8.RuneCount(text) > c.MaxLength {
+		if !c.hasRoomFor(len(text)) && utf8.RuneCount(text) > c.MaxLength {
 			return Faultf("the value has %d characters, and the column takes %d", utf8.RuneCount(text), c.MaxLength)
 		}
 		c.AppendBytes(text)
@@ -81,6 +81,9 @@ func (p *Builder) text(c *Column, text []byte) *Fault {
 	}
 	return nil
 }
+
+// hasRoomFor reports whether a column of strings takes every text of n bytes.
+func (c *Column) hasRoomFor(n int) bool { return c.MaxLength == 0 || n <= c.MaxLength }
 
 // Truth reads a boolean as people and databases write it.
 func Truth(text string) (value, ok bool) {

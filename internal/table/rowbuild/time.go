@@ -142,7 +142,7 @@ var timeForms = map[schema.Kind]string{
 
 // appendTime appends a text to a column of dates or timestamps.
 func (c *Column) appendTime(text []byte, o *Options) *Fault {
-	if c.plainTime(text, 0, endOfText) > 0 {
+	if c.appendPlain(text) {
 		return nil
 	}
 	return c.appendAnyTime(text, o)

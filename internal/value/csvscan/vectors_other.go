@@ -1,0 +1,7 @@
+//go:build !amd64 || purego
+
+package csvscan
+
+const hasVectors = false
+
+var delimitersInVectors = delimitersInWords
