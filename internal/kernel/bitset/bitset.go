@@ -17,9 +17,13 @@ func New(n int) []uint64 { return make([]uint64, (n+63)/64) }
 // Range returns a bitmap of end bits, of which those from first on are set.
 func Range(first, end int) []uint64 {
 	b := New(end)
-	for w := range b {
-		b[w] = Mask(w, end) &^ Mask(w, first)
+	first = max(first, 0)
+	if first >= end {
+		return b
 	}
+	Fill(b[first/64:], true)
+	b[first/64] &^= Low(first % 64)
+	b[len(b)-1] &= Mask(len(b)-1, end)
 	return b
 }
 

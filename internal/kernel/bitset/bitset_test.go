@@ -113,3 +113,13 @@ func TestLoopsMayEndEarly(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendPositions(t *testing.T) {
+	got := AppendPositions([]int64{7}, []uint64{0b101, 0, 1<<63 | 1}, 100)
+	if want := []int64{7, 100, 102, 228, 291}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if got := AppendPositions(nil, nil, 100); len(got) > 0 {
+		t.Errorf("an empty bitmap has the positions %v", got)
+	}
+}
