@@ -5,10 +5,13 @@ package lanes
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/fence"
 )
@@ -99,6 +102,34 @@ func TestFencedPrimitives(t *testing.T) {
 		some := rng.Uint64()
 		if got, want := o.run(&fast, some), o.run(&portable, some); got != want {
 			t.Fatalf("%v and %v:\ngot  %v\nwant %v", o.a, o.b, got, want)
+		}
+	}
+}
+
+// TestFencedInfix runs markInfixAVX2.
+func TestFencedInfix(t *testing.T) {
+	const longest = 300
+	rng := rand.New(rand.NewPCG(allcases.Seed(), 0))
+	rooms := [...]fence.Room{fence.New(t, longest), fence.New(t, maxInfixBytes), fence.New(t, longest)}
+	letters := func(room int, side fence.Side, n int) string {
+		text := fence.Make[byte](rooms[room], side, n)
+		for i := range text {
+			text[i] = "aaab"[rng.IntN(4)]
+		}
+		return asString(text)
+	}
+	for side := range fence.Rounds(1000) {
+		text := letters(0, side, 1+rng.IntN(longest))
+		infix := letters(1, side, 1+rng.IntN(maxInfixBytes))
+		want := bitset.New(len(text))
+		for i := range len(text) {
+			bitset.SetIf(want, i, strings.HasPrefix(text[i:], infix))
+		}
+		got := fence.Make[uint64](rooms[2], side, len(want))
+		clear(got)
+		markInfix(got, text, infix)
+		if !slices.Equal(got, want) {
+			t.Fatalf("%q in %q: got %x, want %x", infix, text, got, want)
 		}
 	}
 }

@@ -30,16 +30,23 @@ func (f *function) like(e *predicate.Like) kernel {
 	case e.Fold:
 		return func(c *call) uint64 { return c.likeInLowerCase(like) }
 	}
-	return validOnly(func(c *call) uint64 { return c.likeConstant(like) })
+	infix, suffices := like.Infix()
+	return validOnly(func(c *call) uint64 {
+		candidates, exact := c.args[0].mayContain(infix, c.need)
+		if exact && suffices {
+			c.out.bits = candidates
+		} else {
+			c.out.bits = matchLike(like, c.args[0].texts, candidates)
+		}
+		return 0
+	})
 }
 
-func (c *call) likeConstant(like *sqltext.Like) (declined uint64) {
-	var yes uint64
-	for i := range bitset.EachBit(c.need) {
-		yes |= b2u(like.Match(c.args[0].texts[i])) << i
+func matchLike(like *sqltext.Like, texts *[width]string, some uint64) (yes uint64) {
+	for i := range bitset.EachBit(some) {
+		yes |= b2u(like.Match(texts[i])) << i
 	}
-	c.out.bits = yes
-	return 0
+	return yes
 }
 
 // likeEach parses the pattern of each lane.

@@ -192,7 +192,9 @@ func (b *buffer) loadTexts(offsets []int32, data *memory.Buffer, codes []uint16,
 	}
 	offsets = offsets[at.first:][:at.n+1]
 	texts, start := b.texts[:at.n], offsets[0]
-	b.ascii = sqltext.IsASCII(all[start:offsets[at.n]])
+	b.loaded = joinedTexts{all: all[start:offsets[at.n]], offsets: offsets}
+	b.joined = &b.loaded
+	b.ascii = sqltext.IsASCII(b.loaded.all)
 	for i, end := range offsets[1:][:len(texts)] {
 		texts[i] = all[start:end]
 		start = end

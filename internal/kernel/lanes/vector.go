@@ -56,13 +56,21 @@ type vector struct {
 	highs  *[width]int64   // the high halves of decimals; nil if they all fit the low halves
 	floats *[width]float64 // finite
 	texts  *[width]string
+	joined *joinedTexts // nil unless the texts follow each other in an array
+}
+
+// joinedTexts are the texts of a vector as an array has them.
+type joinedTexts struct {
+	all     string
+	offsets []int32 // in the array's data, which has all from the first offset on
 }
 
 // A buffer is a vector with memory of its own, which serves one node after the other.
 type buffer struct {
 	vector
-	memory vector // only has the arrays
-	arena  []byte // the bytes of new texts
+	memory vector      // only has the arrays
+	arena  []byte      // the bytes of new texts
+	loaded joinedTexts // the memory of joined
 }
 
 // reset makes the buffer a vector of a form. Texts that were built before stay valid.
@@ -80,6 +88,7 @@ func (b *buffer) reset(f form) {
 
 func (b *buffer) forget() {
 	b.vector = vector{}
+	b.loaded = joinedTexts{}
 	if b.memory.texts != nil {
 		clear(b.memory.texts[:])
 	}
@@ -133,6 +142,7 @@ func (b *buffer) room() []byte {
 func (b *buffer) setText(i int, longer []byte) {
 	b.texts[i] = asString(longer[len(b.arena):])
 	b.arena = longer
+	b.joined = nil
 }
 
 func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
@@ -171,6 +181,7 @@ func (b *buffer) set(i int, v *predicate.Value) bool {
 	case textForm:
 		b.texts[i] = v.S
 		b.ascii = false
+		b.joined = nil
 	}
 	return true
 }
@@ -201,6 +212,7 @@ func (b *buffer) copy(from *vector, some uint64) {
 			b.texts[i] = from.texts[i]
 		}
 		b.ascii = b.ascii && from.ascii
+		b.joined = nil
 	case intForm, decimalForm:
 		if b.highs == nil && from.highs == nil {
 			fast.blend(b.ints, from.ints, some)

@@ -76,6 +76,20 @@ func (p *Like) IsPrefix() bool {
 	return len(p.parts) == 2 && len(p.parts[0]) == 1 && p.parts[1].isEmpty()
 }
 
+// Infix returns the longest text between two % signs, which each match contains. It is empty if there is none. suffices
+// says that all strings match that contain it.
+func (p *Like) Infix() (infix string, suffices bool) {
+	last := len(p.parts) - 1
+	for _, part := range p.parts[min(1, last):last] {
+		for _, text := range part {
+			if len(text) > len(infix) {
+				infix = text
+			}
+		}
+	}
+	return infix, last == 2 && len(p.parts[1]) == 1 && p.parts[0].isEmpty() && p.parts[last].isEmpty()
+}
+
 // Match reports whether all of s matches. s must be valid UTF-8.
 //
 // A part has a fixed number of characters, so its first occurrence leaves the most room for the others. That takes at
