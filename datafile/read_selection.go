@@ -64,7 +64,7 @@ func (r *Reader) ReadMatches(
 			done := datacolumn.RowSet(candidates.Rows)
 			done.Clear(visited, candidates.Len)
 			d.Wanted.Set = datacolumn.Mask{Among: file.Among, Deleted: file.Deleted}.In(candidates.All(), nil)
-			d.Wanted.Set.Remove(0, done)
+			d.Wanted.Set.Remove(done)
 		}
 	})
 }

@@ -125,6 +125,28 @@ func TestASearchFailsOnlyForLiveRows(t *testing.T) {
 	}
 }
 
+// Invariant 3, and invariant 4 of package filter.
+func TestAValueThatDoesNotFitFailsOnlyItsOwnRow(t *testing.T) {
+	table := tableOf(t, `{"name":"id","type":"long"},{"name":"v","type":"integer"}`, nil, nil)
+	fields := []arrow.Field{field("id", arrow.PrimitiveTypes.Int64), field("v", arrow.PrimitiveTypes.Int64)}
+	for _, dictionary := range []bool{false, true} {
+		data := parquetOf(t, fields, `[{"id": 0, "v": 1}, {"id": 1, "v": 5000000000}, {"id": 2, "v": 0}]`,
+			parquet.WithDictionaryDefault(dictionary), parquet.WithStats(false))
+		o := Options{Allocator: arrowtest.Allocator(t)}
+		for _, read := range []string{"id <> 1 AND v > 0", "v > 0 AND id <> 1", "v > 0 AND abs(id) <> 1"} {
+			if got, err := hits(t, matcher(t, table, o, read), &File{Data: data}); got != "0/0" || err != nil {
+				t.Errorf("dictionary %t, %s: hits %q, %v", dictionary, read, got, err)
+			}
+		}
+		for _, read := range []string{"v > 0", "id <> 2 AND v > 0", "v > 0 AND abs(id) <> 2"} {
+			_, err := hits(t, matcher(t, table, o, read), &File{Data: data})
+			if !strings.Contains(fmt.Sprint(err), "5000000000") {
+				t.Errorf("dictionary %t, %s: %v", dictionary, read, err)
+			}
+		}
+	}
+}
+
 // BenchmarkMatches measures finding the half of a file's rows that match.
 func BenchmarkMatches(b *testing.B) {
 	const rows = 1 << 18

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -15,6 +14,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/internal/store/hedge"
 	"github.com/deltaskip/deltaskip/internal/store/smallfile"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
@@ -124,19 +124,19 @@ func (s Source) open(ctx context.Context, uri string, size int64) (logstore.File
 
 // cutFolder returns the rest of a path that begins with a folder. On a drive of Windows, case doesn't matter.
 func cutFolder(path, folder string) (name string, found bool) {
-	if drive.MatchString(folder) && len(path) >= len(folder) {
+	if drive().MatchString(folder) && len(path) >= len(folder) {
 		return path[len(folder):], strings.EqualFold(path[:len(folder)], folder)
 	}
 	return strings.CutPrefix(path, folder)
 }
 
 // drive matches a drive of Windows at the start of a path, or of the path of a file URL.
-var drive = regexp.MustCompile(`^/{0,2}[A-Za-z]:(/|$)`)
+var drive = lazy.Regexp(`^/{0,2}[A-Za-z]:(/|$)`)
 
 // oneSpelling returns the canonical path of a URI, with a single spelling for equivalent schemes and drives.
 func oneSpelling(uri string) string {
 	uri = logpath.Canonical(uri)
-	if drive.MatchString(uri) {
+	if drive().MatchString(uri) {
 		return "/" + strings.TrimLeft(uri, "/")
 	}
 	for _, scheme := range []string{"s3a://", "s3n://"} {

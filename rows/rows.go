@@ -46,7 +46,8 @@ type Matcher struct {
 	table   *schema.Table
 	o       Options
 
-	conditions func() *filter.Conditions // of the only read
+	only       *filter.Filter            // of the first read, for the calls that take only one
+	conditions func() *filter.Conditions // of that filter
 	filters    *sync.Map                 // from the index of a read to its *filter.Filter, once it has had a candidate
 }
 
@@ -57,13 +58,14 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	if len(reads) == 0 {
 		return m, nil
 	}
-	m.conditions = sync.OnceValue(func() *filter.Conditions { return filter.Split(reads[0], m.program) })
 	if m.program = o.Program; m.program == nil {
 		var err error
 		if m.program, err = vectorized.Compile(reads, vectorized.Options{Workers: 1}); err != nil {
 			return nil, err
 		}
 	}
+	m.only = filter.New(reads[0], m.program)
+	m.conditions = sync.OnceValue(func() *filter.Conditions { return filter.Split(m.only) })
 	for _, p := range reads {
 		if p == nil {
 			m.anyNil = true

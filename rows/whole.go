@@ -59,7 +59,6 @@ func unproven(seen datacolumn.Hulls) zoneFilter {
 func (m *Matcher) MatchesAll(
 	ctx context.Context, f *File, seen datacolumn.Hulls,
 ) (all bool, fileRows int64, err error) {
-	read := filter.New(m.reads[0], m.program)
 	var outcome filter.Outcome
 	visit := func(_ *datacolumn.Batch, rows *filter.Rows) error {
 		all := bitset.Range(0, rows.Len)
@@ -70,7 +69,7 @@ func (m *Matcher) MatchesAll(
 			}
 			defer facts.Release()
 			seen.Add(facts, all)
-			return read.Apply(&outcome, rows, all)
+			return m.only.Apply(&outcome, rows, all)
 		})
 		if err != nil || bitset.Count(outcome.Yes) < rows.Len {
 			return errStopped

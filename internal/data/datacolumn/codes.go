@@ -15,7 +15,9 @@ func (c *Column) isLeaf(l *leafColumn) bool {
 type Dictionary struct {
 	Codes   int // their number
 	Longest int // the size of the longest value
-	reader  *leafReader
+
+	reader *leafReader
+	stored *leaf.Dictionary
 }
 
 // Dictionary returns the dictionary of a column, or nil unless the footer says that all pages of the column use one.
@@ -26,9 +28,12 @@ func (g *Group) Dictionary(column int) (d *Dictionary, err error) {
 	}
 	r := readers[0]
 	err = leaf.Guard(func() error {
+		if err := r.open(); err != nil {
+			return err
+		}
 		stored, err := r.column.Dictionary()
 		if stored != nil {
-			d = &Dictionary{Codes: stored.Codes(), Longest: stored.Longest(), reader: r}
+			d = &Dictionary{Codes: stored.Codes(), Longest: stored.Longest(), reader: r, stored: stored}
 		}
 		return err
 	})
@@ -40,7 +45,7 @@ func (g *Group) Dictionary(column int) (d *Dictionary, err error) {
 
 // Decode returns the values of some codes. The caller releases the result. Use it within [leaf.Guard].
 func (d *Dictionary) Decode(codes []uint32) (arrow.Array, error) {
-	return d.reader.decode(codes, d.reader.valuesMem)
+	return d.reader.decode(d.stored, codes, d.reader.valuesMem)
 }
 
 // CodesOf returns the codes of some rows that the column holds, or nil if their page doesn't use the dictionary after

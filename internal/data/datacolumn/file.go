@@ -50,8 +50,11 @@ func Open(data io.ReaderAt, size int64, limits leaf.Limits, table *schema.Table,
 	if budgeted, ok := data.(interface{ Work() *budget.Work }); ok {
 		f.work = budgeted.Work()
 	}
-	if stored, ok := data.(logstore.File); ok && !logstore.Near(stored) {
-		f.aheadBytes = MaxReadAhead(f.work)
+	if stored, ok := data.(logstore.File); ok {
+		parquet.Near = logstore.Near(stored)
+		if !parquet.Near {
+			f.aheadBytes = MaxReadAhead(f.work)
+		}
 	}
 	return f.Reopen(table, zone), nil
 }

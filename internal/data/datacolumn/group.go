@@ -1,9 +1,6 @@
 package datacolumn
 
 import (
-	"context"
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
@@ -27,9 +24,10 @@ type Group struct {
 	Left int64
 
 	columns []groupColumn // those of the sieve, and then those of the result
-	readers []*leafReader
+	readers []*leafReader // of all columns
+	tested  []*leafReader // of those of the sieve
 	mem     memory.Allocator
-	stop    func() // stops reading ahead
+	stops   []func() // these end reading ahead
 	blocks  map[*leafColumn]*leafBlock
 }
 
@@ -42,124 +40,6 @@ type groupColumn struct {
 	rowBytes    int64   // of a decoded row: at first by the footer, and then by the last array
 }
 
-// groupOptions say how the pages of a row group are found.
-type groupOptions struct {
-	tested, result indexUse      // for the columns of the sieve, and for the others
-	planned        []*leaf.Chunk // need not be parsed and located again
-}
-
-// An indexUse says what a reader does with the page index. If it uses a wrong one, it fails with [leaf.ErrIndex].
-type indexUse uint8
-
-const (
-	ignoresIndex indexUse = iota
-	checksIndex           // see [leaf.Chunk.Expect]
-	jumpsByIndex          // which is faster if most pages are skipped
-)
-
-// openGroup prepares reading the columns of a sieve and of a result in row group number. The caller closes the result.
-func (f *File) openGroup(
-	ctx context.Context, number int, tested, result []*Column, mem memory.Allocator, o groupOptions,
-) (*Group, error) {
-	g := &Group{mem: mem, blocks: map[*leafColumn]*leafBlock{}}
-	var chunks []leaf.Chunk
-	var own []*leafReader // parallel to chunks
-	var sources []*leafReader
-	for i, c := range slices.Concat(tested, result) {
-		if i == len(tested) {
-			sources = own
-		}
-		column := groupColumn{Column: c}
-		for _, l := range leavesOf([]*Column{c}) {
-			chunk, err := f.plannedChunk(number, len(g.readers), l, o.planned)
-			if err != nil {
-				return nil, err
-			}
-			r := &leafReader{leafColumn: l, mem: mem, valuesMem: mem}
-			g.readers = append(g.readers, r)
-			column.add(r, &chunk, f.GroupRows(number))
-			use := o.result
-			if i < len(tested) {
-				use = o.tested
-				r.valuesMem = leaf.Reused(mem)
-				r.coded = chunk.Coded() && c.isLeaf(l)
-			} else if r.feedFrom(sources) {
-				continue
-			}
-			if err := f.prepare(&chunk, l, use); err != nil {
-				return nil, err
-			}
-			chunks, own = append(chunks, chunk), append(own, r)
-		}
-		g.columns = append(g.columns, column)
-	}
-	files, stop, err := f.ReadAhead(ctx, chunks, f.window(ctx))
-	if err != nil {
-		stop()
-		return nil, err
-	}
-	g.stop = stop
-	for i, r := range own {
-		r.column = files[i].Column(chunks[i], r.form(), r.valuesMem)
-	}
-	return g, nil
-}
-
-// add adds the reader of a chunk, whose row group has the given number of rows.
-func (c *groupColumn) add(r *leafReader, chunk *leaf.Chunk, rows int64) {
-	usual, _ := chunk.RowBytes(rows)
-	c.readers = append(c.readers, r)
-	c.rowBytes += usual
-	c.storedBytes += float64(chunk.UnpackedBytes()) / float64(max(rows, 1))
-}
-
-// plannedChunk returns the chunk of a leaf in row group g. The leaf is at position i among those that are read.
-func (f *File) plannedChunk(g, i int, l *leafColumn, planned []*leaf.Chunk) (leaf.Chunk, error) {
-	if i < len(planned) && planned[i].Node == l.node {
-		return *planned[i], nil
-	}
-	chunk, err := f.chunkOf(g, l)
-	if err != nil {
-		return leaf.Chunk{}, err
-	}
-	return *chunk, nil
-}
-
-// prepare makes a chunk ready for its reader.
-func (f *File) prepare(chunk *leaf.Chunk, l *leafColumn, use indexUse) error {
-	switch use {
-	case checksIndex:
-		f.Recall(chunk)
-		chunk.Expect()
-	case jumpsByIndex:
-		if err := f.File.Locate(chunk); err != nil {
-			return ColumnError(l.name, err)
-		}
-	}
-	if l.decodeAs != nil {
-		chunk.Node = l.decodeAs
-	}
-	return nil
-}
-
-// chunkOf returns what the footer says about a leaf in row group g.
-func (f *File) chunkOf(g int, l *leafColumn) (*leaf.Chunk, error) {
-	found, err := f.Chunks(g, l.node)
-	if err != nil {
-		return nil, ColumnError(l.name, err)
-	}
-	return &found[0], nil
-}
-
-func leavesOf(columns []*Column) (leaves []*leafColumn) {
-	for _, c := range columns {
-		if c != nil {
-			leaves = c.appendLeaves(leaves)
-		}
-	}
-	return leaves
-}
-
 // close releases everything, and returns the size in the file of the pages that were decoded.
 func (g *Group) close() (bytes int64) {
 	for _, r := range g.readers {
@@ -168,7 +48,9 @@ func (g *Group) close() (bytes int64) {
 		}
 		r.close()
 	}
-	g.stop()
+	for _, stop := range g.stops {
+		stop()
+	}
 	return bytes
 }
 
@@ -178,6 +60,19 @@ func (g *Group) StoredBytes(column int) float64 { return g.columns[column].store
 // Load decodes some columns for the first of some rows, unless they hold these. It returns how many rows they all hold.
 // That is at least one, and all unless they are large.
 func (g *Group) Load(columns []int, rows []int64) (n int, err error) {
+	if n, err = g.LoadCodes(columns, rows); err != nil {
+		return 0, err
+	}
+	for _, i := range columns {
+		for _, r := range g.columns[i].readers {
+			n = r.fit(rows[:n])
+		}
+	}
+	return n, nil
+}
+
+// LoadCodes is like Load, for a caller that needs only [Dictionary.CodesOf]. So the size of their values doesn't matter.
+func (g *Group) LoadCodes(columns []int, rows []int64) (n int, err error) {
 	var rowBytes int64
 	leaves := 0
 	for _, i := range columns {
@@ -230,7 +125,9 @@ func (g *Group) Array(column int, rows []int64) (a arrow.Array, err error) {
 func (g *Group) feed(rows []int64) (n int, bytes int64, err error) {
 	n = len(rows)
 	err = g.eachFed(func(r *leafReader) (err error) {
-		n, err = r.source.load(rows[:n]) // a dictionary may have spared the sieve these rows
+		if n, err = r.source.load(rows[:n]); err == nil { // the sieve may not have needed the leaf
+			n = r.source.fit(rows[:n])
+		}
 		return err
 	})
 	if err != nil {
@@ -257,4 +154,21 @@ func (g *Group) eachFed(f func(*leafReader) error) error {
 		}
 		return nil
 	})
+}
+
+// passWatched compares the pages that the sieve hasn't needed with the index: see [leaf.Chunk.Watch].
+func (g *Group) passWatched() error {
+	for _, r := range g.tested {
+		if !r.chunk.Watched() {
+			continue
+		}
+		err := r.open()
+		if err == nil {
+			err = r.column.PassWatched()
+		}
+		if err != nil {
+			return ColumnError(r.name, err)
+		}
+	}
+	return nil
 }

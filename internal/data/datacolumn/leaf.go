@@ -1,6 +1,7 @@
 package datacolumn
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -48,11 +49,14 @@ func (l *leafColumn) sameAs(other *leafColumn) bool {
 	return l.slot == other.slot && l.typ.Kind == other.typ.Kind && arrow.TypeEqual(l.to, other.to)
 }
 
-// array moves the values of some entries into an array of the type of the table's column. The caller releases it.
-func (l *leafColumn) array(e *leaf.Entries, mem memory.Allocator) (arrow.Array, error) {
-	values := e.Array(l.slot)
+// convert converts values to the type of the table's column, given the levels of their entries. It releases them, and
+// the caller releases the result.
+func (l *leafColumn) convert(values arrow.Array, def []uint8, mem memory.Allocator) (arrow.Array, error) {
 	defer values.Release()
-	nulls := values.Len() - e.Values()
+	nulls := 0
+	if len(def) > 0 {
+		nulls = values.Len() - bytes.Count(def, []byte{l.node.Def})
+	}
 	switch {
 	case nulls == values.Len():
 		return array.MakeArrayOfNull(mem, l.to, nulls), nil

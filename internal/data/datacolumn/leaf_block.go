@@ -11,7 +11,7 @@ import (
 // A leafBlock has the entries of some rows of a leaf.
 type leafBlock struct {
 	entries int
-	def     []uint8 // empty if all have the maximum, or if the leaf needs no levels
+	def     []uint8 // empty if all have the maximum
 	rep     []uint8 // empty outside of lists
 
 	values arrow.Array // the slots; nil if only the levels are needed
@@ -85,4 +85,11 @@ func (l *leafColumn) join(blocks []leafBlock, mem memory.Allocator) (joined leaf
 	}
 	joined.values, err = array.Concatenate(values, mem)
 	return joined, err
+}
+
+func oneIf(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

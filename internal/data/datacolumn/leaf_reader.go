@@ -21,15 +21,18 @@ type leafReader struct {
 	mem       memory.Allocator // returns zeros, as conversions need
 	valuesMem memory.Allocator // for what is decoded or copied
 
-	column  *leaf.Column // nil if the reader has a source
+	chunk   leaf.Chunk
+	open    func() error // sets column; nil if the reader has a source
+	column  *leaf.Column
 	entries leaf.Entries
 	coded   bool // the column delivers codes
 
 	// A leaf of the result that a sieve reads too is fed by the sieve's reader.
-	source      *leafReader
-	fed         []leafBlock
-	feedsLevels bool // a reader that is fed by this one needs them
+	source *leafReader
+	fed    []leafBlock
 
+	// held has values as the file does, unless they were fed. A value that can't be converted is then only an error if
+	// its row is taken.
 	held leafBlock
 	rows []int64 // of held. They are the caller's memory, and valid while it asks for rows before end
 	end  int64   // after the last of rows
@@ -57,7 +60,6 @@ func (r *leafReader) feedFrom(tested []*leafReader) bool {
 	i := slices.IndexFunc(tested, func(other *leafReader) bool { return r.sameAs(other.leafColumn) })
 	if i >= 0 {
 		r.source = tested[i]
-		r.source.feedsLevels = r.source.feedsLevels || r.needsLevels
 	}
 	return i >= 0
 }
@@ -83,9 +85,21 @@ func (r *leafReader) load(rows []int64) (int, error) {
 	return n, nil
 }
 
+// fit returns how many of some held rows may be taken at once. Codes may stand for far more than they take.
+func (r *leafReader) fit(rows []int64) int {
+	dictionary := r.entries.Dictionary()
+	if r.held.codes == nil || int64(len(rows))*int64(dictionary.Longest()) <= maxAheadBytes {
+		return len(rows)
+	}
+	return dictionary.Fit(r.codesAt(r.find(rows)), maxAheadBytes)
+}
+
 // read replaces the held rows.
-func (r *leafReader) read(rows []int64) (err error) {
+func (r *leafReader) read(rows []int64) error {
 	r.held.release()
+	if err := r.open(); err != nil {
+		return err
+	}
 	e := &r.entries
 	if err := r.column.Read(e, leaf.Selection{Rows: rows}); err != nil {
 		return err
@@ -97,14 +111,9 @@ func (r *leafReader) read(rows []int64) (err error) {
 	if n == 0 {
 		return errors.New("the column ends early")
 	}
-	b := leafBlock{entries: e.Len, codes: e.Codes()}
-	if r.needsLevels || r.feedsLevels {
-		b.def, b.rep = e.Def, e.Rep
-	}
+	b := leafBlock{entries: e.Len, def: e.Def, rep: e.Rep, codes: e.Codes()}
 	if r.to != nil && b.codes == nil {
-		if b.values, err = r.array(e, r.mem); err != nil {
-			return err
-		}
+		b.values = e.Array(r.slot)
 	}
 	r.hold(b, rows[:n])
 	return nil
@@ -123,13 +132,20 @@ func (r *leafReader) take(rows []int64) (leafBlock, error) { return r.takeFor(r,
 // takeFor is like take, but the values are fit for a reader that may be fed by r.
 func (r *leafReader) takeFor(user *leafReader, rows []int64) (_ leafBlock, err error) {
 	b, slots := r.subset(rows)
-	switch {
-	case r.held.codes != nil:
-		b.values, err = r.decode(r.codesAt(slots), user.valuesMem)
-	case r.held.values != nil:
-		// Callers may keep Go strings that refer to the result, so these must not be in the memory of a sieve.
-		slots.copies = user != r && arrow.IsBaseBinary(r.to.ID())
-		b.values, err = slots.takeDecoded(r.held.values, user.valuesMem)
+	if r.held.codes != nil {
+		b.values, err = r.decode(r.entries.Dictionary(), r.codesAt(slots), user.valuesMem)
+		return b, err
+	}
+	held := r.held.values
+	if held == nil {
+		return b, nil
+	}
+	// A fed reader collects many blocks, and a slice would keep all held values alive. Also, callers may keep Go
+	// strings that refer to the result, so these must not be in the memory of a sieve, which is reused.
+	slots.copies = user != r && (slots.len < held.Len() || arrow.IsBaseBinary(held.DataType().ID()))
+	b.values, err = slots.takeDecoded(held, user.valuesMem)
+	if err == nil && r.source == nil {
+		b.values, err = r.convert(b.values, b.def, r.mem)
 	}
 	return b, err
 }
@@ -171,18 +187,14 @@ func (r *leafReader) find(rows []int64) selection {
 		}
 		return s
 	}
-	for i, at := 0, 0; i < len(rows); at++ { // the gaps are random, so a branch would often be mispredicted
+	at := 0
+	for i, row := range rows {
+		for held[at] < row {
+			at++
+		}
 		s.indexes[i] = first + at
-		i += oneIf(held[at] == rows[i])
 	}
 	return s
-}
-
-func oneIf(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // codesAt returns some of the held codes. They are valid until the next call.
@@ -196,16 +208,12 @@ func (r *leafReader) codesAt(s selection) []uint32 {
 }
 
 // decode returns the values of some codes. The caller releases them.
-func (r *leafReader) decode(codes []uint32, mem memory.Allocator) (arrow.Array, error) {
-	dictionary, err := r.column.Dictionary()
-	if err != nil {
-		return nil, err
-	}
+func (r *leafReader) decode(dictionary *leaf.Dictionary, codes []uint32, mem memory.Allocator) (arrow.Array, error) {
 	defer r.decoded.Release()
 	if err := dictionary.Decode(&r.decoded, codes, mem); err != nil {
 		return nil, err
 	}
-	return r.array(&r.decoded, r.mem)
+	return r.convert(r.decoded.Array(0), r.decoded.Def, r.mem)
 }
 
 // feed adds some rows that the source holds, and returns the size of their values.
@@ -237,8 +245,13 @@ func (r *leafReader) dropFed() {
 
 // takeDecoded is like take for an array of a leaf reader, which needs no checks. The caller releases the result.
 func (s selection) takeDecoded(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
-	switch {
-	case s.indexes != nil || s.copies:
+	copies := s.indexes != nil || s.copies
+	switch id := a.DataType().ID(); {
+	case id == arrow.NULL:
+		return array.NewNull(s.len), nil
+	case copies && id == arrow.FIXED_SIZE_BINARY: // copyLeaves would change its type
+		return s.withNullsOf(a).copyFixed(a, mem)
+	case copies:
 		return s.withNullsOf(a).copyLeaves(a, mem)
 	case s.len < a.Len():
 		return array.NewSlice(a, int64(s.first), int64(s.first+s.len)), nil

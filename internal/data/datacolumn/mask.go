@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/deltaskip/deltaskip/deletionvector"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 )
 
 // A Mask says exactly which rows of a file are wanted. [Runs] only say where to look for them. The zero value wants
@@ -45,7 +46,7 @@ func (m Mask) In(r Run, buffer RowSet) RowSet {
 		if m.Deleted.Cardinality() > 0 {
 			deleted := make(RowSet, words)
 			m.Deleted.Bitmap(deleted, r.From)
-			buffer.Remove(0, deleted)
+			buffer.Remove(deleted)
 		}
 	}
 	buffer.Clear(n, 64*words)
@@ -65,7 +66,7 @@ func (m Mask) appendNext(dst []int64, first int64, runs *Runs) []int64 {
 		}
 		r.From = at - first
 		if n := min(r.Len(), int64(BatchRows-len(dst))); n > 0 {
-			dst = m.In(Run{at, at + n}, buffer[:]).appendRows(dst, r.From)
+			dst = bitset.AppendPositions(dst, m.In(Run{at, at + n}, buffer[:]), r.From)
 			r.From += n
 		}
 		if r.Len() <= 0 {

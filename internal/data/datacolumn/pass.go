@@ -37,27 +37,43 @@ func (p *pass) run() error {
 	defer p.close()
 	left := p.Runs.from(p.at)
 	var window []int64
-	for more := true; more; {
+	for {
 		if err := p.ctx.Err(); err != nil {
 			return err
 		}
 		wanted := left.Count()
 		if window = p.Wanted.appendNext(window[:0], p.First, &left); len(window) == 0 {
-			break
+			return p.finish()
 		}
 		if err := leaf.Guard(p.open); err != nil {
 			return err
 		}
 		p.group.Left = wanted
-		var err error
-		if p.Sieve == nil {
-			err = p.deliver(window)
-		} else {
-			more, err = p.Sieve.Sift(p.ctx, p.group, window, p.keep)
-		}
+		more, err := p.read(window)
 		if err != nil {
 			return err
 		}
+		if !more {
+			return p.deliverMatches()
+		}
+	}
+}
+
+// read visits or collects the matches among some wanted rows. It returns false if no later row can match.
+func (p *pass) read(window []int64) (more bool, err error) {
+	if p.Sieve == nil {
+		return true, p.deliver(window)
+	}
+	return p.Sieve.Sift(p.ctx, p.group, window, p.keep)
+}
+
+// finish follows the last window.
+func (p *pass) finish() error {
+	if p.group == nil {
+		return nil
+	}
+	if err := leaf.Guard(p.group.passWatched); err != nil {
+		return err
 	}
 	return p.deliverMatches()
 }
@@ -76,6 +92,10 @@ func (p *pass) open() (err error) {
 	var tested []*Column
 	if p.Sieve != nil {
 		tested = p.Sieve.Columns()
+		o.codedAlone = p.Cursor == nil // the callers of cursors are writers, whose latency counts more
+		if runs := p.Wanted.narrow(p.GroupRuns); runs.Count() < p.File.GroupRows(p.Number) {
+			o.watched = runs
+		}
 	}
 	if p.group, err = file.openGroup(p.ctx, p.Number, tested, p.Columns, p.Allocator, o); err != nil {
 		return err

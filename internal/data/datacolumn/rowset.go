@@ -2,7 +2,6 @@ package datacolumn
 
 import (
 	"math/bits"
-	"slices"
 )
 
 // A RowSet is a bitmap of rows, LSB first.
@@ -77,42 +76,9 @@ func (s RowSet) Copy(dst RowSet, from, n int64) {
 	}
 }
 
-// Remove removes the rows of another set, whose row 0 is row from.
-func (s RowSet) Remove(from int64, other RowSet) {
-	dst, shift := s[from/64:], from%64
+// Remove removes the rows of another set, which isn't longer.
+func (s RowSet) Remove(other RowSet) {
 	for i, w := range other {
-		dst[i] &^= w << shift
-		if i+1 < len(dst) {
-			dst[i+1] &^= w >> (64 - shift)
-		}
-	}
-}
-
-// appendRows appends the rows, each plus first.
-func (s RowSet) appendRows(dst []int64, first int64) []int64 {
-	n := len(dst)
-	dst = slices.Grow(dst, int(s.Count()))
-	dst = dst[:cap(dst)]
-	for _, w := range s {
-		if w == ^uint64(0) {
-			count64((*[64]int64)(dst[n:]), first)
-			n += 64
-			w = 0
-		}
-		for ; w != 0; w &= w - 1 {
-			dst[n] = first + int64(bits.TrailingZeros64(w))
-			n++
-		}
-		first += 64
-	}
-	return dst[:n]
-}
-
-// count64 fills dst with the numbers from first on.
-func count64(dst *[64]int64, first int64) {
-	for i := 0; i < len(dst); i += 4 {
-		four := (*[4]int64)(dst[i:])
-		four[0], four[1], four[2], four[3] = first, first+1, first+2, first+3
-		first += 4
+		s[i] &^= w
 	}
 }

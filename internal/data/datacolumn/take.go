@@ -295,6 +295,11 @@ func (s selection) copyLeaves(a arrow.Array, mem memory.Allocator) (arrow.Array,
 	case interface{ Value(int) []byte }:
 		return copyTexts(s, arrow.BinaryTypes.Binary, a.Value, mem)
 	}
+	return s.copyFixed(a, mem)
+}
+
+// copyFixed is like copyLeaves, for values of a fixed number of bytes.
+func (s selection) copyFixed(a arrow.Array, mem memory.Allocator) (arrow.Array, error) {
 	t, ok := a.DataType().(arrow.FixedWidthDataType)
 	if !ok {
 		return nil, fmt.Errorf("the type %s of Arrow has no equal in Delta", a.DataType())

@@ -6,7 +6,6 @@ import (
 
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
-	"github.com/deltaskip/deltaskip/vectorized"
 )
 
 // maxConditions limits the lists of rows that a sieve holds, and the programs that it compiles. The last condition gets
@@ -29,8 +28,9 @@ type condition struct {
 	seen, dropped atomic.Int64 // rows
 }
 
-// Split returns the conditions of a predicate. The arguments are as for [New], but neither may be nil.
-func Split(read *predicate.Predicate, program *vectorized.Program) *Conditions {
+// Split returns the conditions of a filter, whose predicate must not be nil.
+func Split(whole *Filter) *Conditions {
+	read := whole.read
 	var columns [][]*schema.Column
 	var conjuncts [][]predicate.Expr // parallel to columns
 	for _, e := range predicate.Conjuncts(read.Root) {
@@ -45,7 +45,7 @@ func Split(read *predicate.Predicate, program *vectorized.Program) *Conditions {
 		}
 		conjuncts[i] = append(conjuncts[i], e)
 	}
-	c := &Conditions{whole: newCondition(New(read, program))}
+	c := &Conditions{whole: newCondition(whole)}
 	if len(conjuncts) <= 1 {
 		c.parts = []*condition{c.whole}
 		return c

@@ -16,4 +16,6 @@
 //  2. A row doesn't match, and causes no error, if some conjunct is FALSE or NULL for it. So a guard protects the other
 //     conjuncts wherever it stands, and the order of conditions changes only the cost.
 //  3. Any other row is undecided. Its error is that of the first conjunct that fails, in the written order.
+//  4. A value that can't be converted to its column's type is only an error if no other condition drops its row. A
+//     damaged page is an error if it is read, which may depend on the order.
 package filter

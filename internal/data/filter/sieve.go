@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/memory"
@@ -141,20 +140,21 @@ func (s *Sieve) apply(st *stage, rows []int64) (n int, err error) {
 	if err := s.judge(st, float64(len(rows))*s.windows); err != nil {
 		return 0, err
 	}
-	if st.table.matchesAll() {
-		st.outcome.clear(len(rows))
-		st.outcome.Yes = bitset.Range(0, len(rows))
-		return len(rows), nil
+	if st.table.status == judged {
+		if n, err = s.group.LoadCodes(st.sources, rows); err != nil || st.table.lookUp(&st.outcome, rows[:n]) {
+			return n, err
+		}
 	}
 	if n, err = s.group.Load(st.sources, rows); err != nil {
 		return 0, err
 	}
-	if st.table.lookUp(&st.outcome, rows[:n]) {
-		return n, nil
-	}
 	values, err := s.evaluate(st, rows[:n])
 	values.Release()
-	return n, err
+	if err != nil { // such as for a value that can't be converted, whose row another condition may drop
+		st.outcome.clear(n)
+		st.outcome.Undecided = bitset.Range(0, n)
+	}
+	return n, nil
 }
 
 // evaluate sets the outcome of a stage by the values of some rows that its columns hold. The caller releases these
@@ -176,20 +176,22 @@ func (s *Sieve) evaluate(st *stage, rows []int64) (*Rows, error) {
 // possible returns those of some rows that match or are undecided. The result is valid until the next call.
 func (st *stage) possible(rows []int64) []int64 {
 	o := &st.outcome
-	count := bitset.Count(o.Yes) + bitset.Count(o.Undecided)
-	if count == len(rows) {
+	o.open = append(o.open[:0], o.Yes...)
+	for w, word := range o.Undecided {
+		o.open[w] |= word
+	}
+	if bitset.Count(o.open) == len(rows) {
 		return rows
 	}
-	st.kept = slices.Grow(st.kept[:0], count)[:count]
-	kept := st.kept
-	n := 0
-	for w, word := range o.Yes {
-		some := rows[64*w:]
-		for word |= o.Undecided[w]; word != 0; word &= word - 1 {
-			kept[n] = some[bits.TrailingZeros64(word)]
-			n++
-		}
+	if first := rows[0]; rows[len(rows)-1]-first == int64(len(rows)-1) { // the rows are consecutive
+		st.kept = bitset.AppendPositions(st.kept[:0], o.open, first)
+		return st.kept
 	}
+	kept := bitset.AppendPositions(st.kept[:0], o.open, 0)
+	for i, at := range kept {
+		kept[i] = rows[at]
+	}
+	st.kept = kept
 	return kept
 }
 

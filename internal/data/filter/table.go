@@ -13,7 +13,8 @@ import (
 
 // Most columns have a dictionary, and most conditions are about one column, or about a few with small dictionaries.
 // Such a condition is evaluated once for each combination of their values. A row then costs one lookup in a table, and
-// no row is read if all combinations match, or none.
+// no row is read if no combination matches. That trusts the footer, as skipping by statistics does. But a false footer
+// must never add a row, so the codes are read even if all combinations match.
 
 // rowsPerCombination is the least number of rows that pay for making a combination of several values.
 const rowsPerCombination = 4
@@ -27,9 +28,9 @@ type table struct {
 	combinations float64 // their product may exceed any integer
 	coded        int     // the number of dictionaries
 
-	matches    codeset.Set
-	matchCount int
-	codes      []uint32 // buffer
+	matches  codeset.Set
+	hasMatch bool
+	codes    []uint32 // buffer
 }
 
 type tableStatus uint8
@@ -68,7 +69,7 @@ func (s *Sieve) judge(st *stage, rows float64) error {
 		}
 	}
 	t.status = judged
-	if t.matchCount == 0 {
+	if !t.hasMatch {
 		return errNoMatch
 	}
 	return nil
@@ -137,7 +138,7 @@ func (s *Sieve) judgeFrom(st *stage, first int) (err error) {
 	}
 	for i := range bitset.Each(st.outcome.Yes) {
 		t.matches.Add(first + i)
-		t.matchCount++
+		t.hasMatch = true
 	}
 	return nil
 }
@@ -160,12 +161,12 @@ func (t *table) digits(first, n, place, base int) []uint32 {
 	return t.codes
 }
 
-func (t *table) matchesAll() bool { return t.status == judged && t.matchCount == int(t.combinations) }
-
-// lookUp overwrites an outcome for some rows that the columns hold. It returns false if the table can't tell.
+// lookUp overwrites an outcome for some rows that the columns hold. It returns false if a page has no codes.
 func (t *table) lookUp(o *Outcome, rows []int64) bool {
-	if t.status != judged {
-		return false
+	o.clear(len(rows))
+	if t.coded == 0 { // the only combination matches, or the row group would have ended
+		o.Yes = bitset.Range(0, len(rows))
+		return true
 	}
 	var combined []uint32
 	for _, d := range t.dictionaries {
@@ -186,7 +187,6 @@ func (t *table) lookUp(o *Outcome, rows []int64) bool {
 		}
 		combined = t.codes
 	}
-	o.clear(len(rows))
 	codeset.Match(&t.matches, o.Yes, combined)
 	return true
 }

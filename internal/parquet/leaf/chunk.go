@@ -29,6 +29,7 @@ type Chunk struct {
 	pages                    []location  // nil unless the chunk is located
 	partly                   bool        // see Unlocated
 	expected                 []location  // see Expect
+	watched                  []rowRange  // see Watch
 	trust                    rowTrust    // that of the file
 	marks                    *chunkMarks // see Bookmarks.Attach
 	landmarks                *landmarks  // see ShareRowCounts

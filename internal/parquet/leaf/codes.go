@@ -56,6 +56,23 @@ func (d *Dictionary) Longest() int {
 	return cmp.Or(d.column.chunk.Node.fixedWidth(), d.column.dict.longest)
 }
 
+// Fit returns how many of some codes stand for values that take about the given bytes. That is at least one.
+func (d *Dictionary) Fit(codes []uint32, bytes int) int {
+	if width := d.column.chunk.Node.fixedWidth(); width > 0 {
+		return min(len(codes), max(1, bytes/width))
+	}
+	starts := d.column.dict.offsets
+	for i, code := range codes {
+		if int(code) < d.Len() {
+			bytes -= int(starts[code+1] - starts[code])
+		}
+		if bytes <= 0 {
+			return i + 1
+		}
+	}
+	return len(codes)
+}
+
 // Decode replaces e with an entry for each of some codes. The definition level of a NULL is 0.
 func (d *Dictionary) Decode(e *Entries, codes []uint32, mem memory.Allocator) error {
 	c := d.column
@@ -96,6 +113,9 @@ func (d *Dictionary) Array() (arrow.Array, error) {
 	d.array = e.Array(0)
 	return d.array, nil
 }
+
+// Dictionary returns the dictionary to which the codes of e refer.
+func (e *Entries) Dictionary() *Dictionary { return e.dictionary }
 
 // Codes returns a code for each entry, or nil if e has no codes. Call it once. The result is valid as long as e is.
 func (e *Entries) Codes() []uint32 {

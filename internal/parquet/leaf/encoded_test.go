@@ -228,3 +228,38 @@ func readPartially(t testing.TB, f *File, group int, n *Node, mem memory.Allocat
 		}
 	}
 }
+
+func TestAnArrayOfStringsHasLittleSpareMemory(t *testing.T) {
+	values := slices.Repeat([]parquet.ByteArray{make([]byte, 40)}, 1000)
+	for _, pageBytes := range []int64{1 << 10, 1 << 20} {
+		c := onlyColumn(t, Values, stringsFile(t, values,
+			parquet.WithDictionaryDefault(false), parquet.WithDataPageSize(pageBytes), parquet.WithBatchSize(100)))
+		a, _, err := readArray(c, len(values))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Release()
+		if data := a.Data().Buffers()[2]; data.Cap() > 2*data.Len() {
+			t.Errorf("pages of %d bytes: %d bytes for values of %d", pageBytes, data.Cap(), data.Len())
+		}
+	}
+}
+
+func TestOneLongValueShortensNoReadOfCodes(t *testing.T) {
+	const longBytes = 100 << 10
+	values := slices.Repeat([]parquet.ByteArray{[]byte("short")}, 1000)
+	values[500] = make([]byte, longBytes)
+	rows := make([]int64, len(values))
+	for i := range rows {
+		rows[i] = int64(i)
+	}
+	var e Entries
+	defer e.Release()
+	if err := onlyColumn(t, Codes, stringsFile(t, values)).Read(&e, Selection{Rows: rows}); err != nil {
+		t.Fatal(err)
+	}
+	codes := e.Codes()
+	if fit := e.Dictionary().Fit(codes, longBytes); len(codes) != len(rows) || fit != 501 {
+		t.Errorf("%d codes, of which %d fit", len(codes), fit)
+	}
+}

@@ -21,7 +21,7 @@ type Entries struct {
 	form Form // says which of the fields below have the values
 	n    int  // number of values
 	room int  // number of entries that the buffers can hold
-	size int  // total size of the byte arrays; a code counts as the longest value
+	size int  // total size of the byte arrays in buf
 
 	// Values
 	buf     *memory.Buffer // little-endian; a boolean takes one byte

@@ -162,6 +162,29 @@ func (c *Chunk) Expect() {
 	c.Forget()
 }
 
+// A rowRange includes from and excludes to.
+type rowRange struct{ from, to int64 }
+
+// Watch makes the reader of a flat leaf compare the pages of some rows with the index, even if it skips them. It is for
+// rows that the index has chosen: if it is wrong about their pages, it may have left out others. The rows must follow
+// those of earlier calls. The reader ends with [Column.PassWatched].
+func (c *Chunk) Watch(from, to int64) {
+	if c.Node.Rep == 0 {
+		c.watched = append(c.watched, rowRange{from, to})
+	}
+}
+
+// Watched reports whether [Column.PassWatched] may have anything to do.
+func (c *Chunk) Watched() bool { return len(c.watched) > 0 && c.known() != nil }
+
+// known returns the pages of the index, if the chunk is located or expects them.
+func (c *Chunk) known() []location {
+	if c.pages != nil {
+		return c.pages
+	}
+	return c.expected
+}
+
 // PageEnd returns the first row, starting with the given one, with which a page of a located chunk begins or the chunk
 // ends. If the chunk isn't located, it returns the row itself.
 func (c *Chunk) PageEnd(row int64) int64 {

@@ -10,10 +10,7 @@ import (
 // checkIndex returns an error unless the page index, if the chunk has one, is right about the current page, whose
 // header begins at the given offset.
 func (c *Column) checkIndex(h *pageHeader, at int64) error {
-	pages := c.chunk.pages
-	if pages == nil {
-		pages = c.chunk.expected
-	}
+	pages := c.chunk.known()
 	if pages == nil || h.kind != DataPage && h.kind != DataPageV2 || h.entries == 0 {
 		return nil
 	}

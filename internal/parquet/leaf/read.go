@@ -48,6 +48,9 @@ func (c *Column) readNext(e *Entries, n int) error {
 	if c.form == Views || c.chunk.pagedRows() {
 		n = min(n, c.left)
 	}
+	if c.formOfPage() == Codes { // the callers of Encoded may expand its result
+		n = min(n, max(1, c.lim.RunBytes/max(1, c.dictionary.Longest())))
+	}
 	n = int(min(int64(n), c.chunk.Entries-c.done))
 	n = c.begin(e, n)
 	for e.Len < n {
@@ -99,7 +102,7 @@ func (c *Column) readRows(e *Entries, rows []int64) error {
 // begin prepares e for up to n entries of the current page and later ones, and returns how many it may get.
 func (c *Column) begin(e *Entries, n int) int {
 	form := c.formOfPage()
-	if width := c.chunk.Node.fixedWidth(); width > smallValueBytes && form != Levels {
+	if width := c.chunk.Node.fixedWidth(); width > smallValueBytes && form == Values {
 		n = min(n, max(1, c.lim.RunBytes/width))
 	}
 	e.reset(c.chunk.Node, form, n, c.mem)
@@ -120,7 +123,7 @@ func (c *Column) formOfPage() Form {
 
 // spareBytes returns how much more a read may deliver. Each entry takes at least the byte of a level.
 func (c *Column) spareBytes(e *Entries) int {
-	if e.form == Levels {
+	if e.form != Values {
 		return c.lim.RunBytes - e.Len
 	}
 	return c.lim.RunBytes - e.size - e.Len*max(1, e.node.fixedWidth())
@@ -177,7 +180,6 @@ func (c *Column) step(e *Entries, n int, rows []int64) error {
 	if err != nil {
 		return err
 	}
-	c.left -= n
 	c.done += int64(n)
 	var wanted places
 	if rows != nil {
@@ -190,16 +192,18 @@ func (c *Column) step(e *Entries, n int, rows []int64) error {
 		wantedValues = c.keepLevels(e, wanted, values)
 	}
 	e.Len += kept
-	return c.readValues(e, values, wantedValues)
+	err = c.readValues(e, values, wantedValues)
+	c.left -= n // only now, because the size of a value is estimated by what is left of the page
+	return err
 }
 
 // fitStep returns how many of n entries a step may pass, because a few bytes of a page can stand for gigabytes.
 func (c *Column) fitStep(e *Entries, n int) int {
 	longest := e.node.fixedWidth()
-	if c.indexed && e.form != Views {
+	if c.indexed {
 		longest = c.dictionary.Longest()
 	}
-	if longest <= smallValueBytes || e.form == Levels {
+	if longest <= smallValueBytes || e.form != Values {
 		return n
 	}
 	return min(n, max(1, c.spareBytes(e)/longest))

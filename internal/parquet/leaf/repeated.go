@@ -3,7 +3,8 @@ package leaf
 import (
 	"fmt"
 	"math"
-	"regexp"
+
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 )
 
 // This file finds rows in repeated leaves, where a row has one entry or more. The format requires that a page begins
@@ -28,17 +29,17 @@ const (
 // parquet-java asserts that pages begin with rows in all releases that write an index. "parquet-go" with a number is
 // arrow-go; xitongsys/parquet-go has "latest" there.
 var (
-	writesWholeRows   = regexp.MustCompile(`^(deltaskip|parquet-mr) version `)
-	writesCountedRows = regexp.MustCompile(`^(deltaskip$|(parquet-cpp-arrow|parquet-rs|delta-rs) version |` +
+	writesWholeRows   = lazy.Regexp(`^(deltaskip|parquet-mr) version `)
+	writesCountedRows = lazy.Regexp(`^(deltaskip$|(parquet-cpp-arrow|parquet-rs|delta-rs) version |` +
 		`parquet-go version \d)`)
 )
 
 // rowTrustOf judges a writer by its name in the footer. An unknown writer only costs time.
 func rowTrustOf(createdBy string) rowTrust {
 	switch {
-	case writesWholeRows.MatchString(createdBy):
+	case writesWholeRows().MatchString(createdBy):
 		return wholeRows
-	case writesCountedRows.MatchString(createdBy):
+	case writesCountedRows().MatchString(createdBy):
 		return countedRows
 	}
 	return noRows

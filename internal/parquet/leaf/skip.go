@@ -96,11 +96,17 @@ func (c *Column) skipValues(n int) error {
 	return nil
 }
 
-// jump skips whole pages if the chunk is located, up to the page with the n-th entry from now on. It returns the number
-// of entries that it skipped.
+// jump skips whole pages if the chunk is located, up to the page with the n-th entry from now on, or up to one that is
+// watched. It returns the number of entries that it skipped.
 func (c *Column) jump(n int64) int64 {
 	if c.chunk.pages == nil || c.chunk.Node.Rep > 0 {
 		return 0
+	}
+	for len(c.chunk.watched) > 0 && c.chunk.watched[0].to <= c.done {
+		c.chunk.watched = c.chunk.watched[1:]
+	}
+	if len(c.chunk.watched) > 0 {
+		n = min(n, max(0, c.chunk.watched[0].from-c.done))
 	}
 	if c.done+n == c.chunk.Entries {
 		c.pages.at, c.done = c.pages.end, c.chunk.Entries
@@ -112,4 +118,14 @@ func (c *Column) jump(n int64) int64 {
 		c.pages.at, c.done = p.at.Offset, p.First
 	}
 	return far
+}
+
+// PassWatched compares the remaining pages of [Chunk.Watch] with the index. It decompresses none of them.
+func (c *Column) PassWatched() error {
+	if !c.chunk.Watched() {
+		return nil
+	}
+	pages, watched := c.chunk.known(), c.chunk.watched
+	last := pages[pageOf(pages, watched[len(watched)-1].to-1)]
+	return c.Skip(max(0, last.First+last.Rows-c.done))
 }

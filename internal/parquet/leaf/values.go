@@ -78,9 +78,6 @@ func (c *Column) readIndexed(e *Entries, n int, wanted places) error {
 	kept := wanted.count(n)
 	if e.form == Codes {
 		e.n += kept
-		if e.node.Physical == ByteArray {
-			e.size += kept * c.dict.longest
-		}
 		return c.readIndexes(arrow.GetData[uint32](e.codes.Bytes())[e.n-kept:e.n], n, wanted)
 	}
 	if e.node.Physical != ByteArray {

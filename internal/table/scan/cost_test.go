@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
@@ -180,7 +181,7 @@ func TestADictionaryDecidesARowGroup(t *testing.T) {
 			{"color LIKE '%ee%'", 0, dictionaryBytes},
 			{"color LIKE '%ee%' AND s LIKE '%ab%'", 0, dictionaryBytes},
 			{"s LIKE '%ab%' AND color LIKE '%ee%'", 0, dictionaryBytes},
-			{"coalesce(color, 'e') LIKE '%e%'", costRows, dictionaryBytes + c.stored["a"]},
+			{"coalesce(color, 'e') LIKE '%e%'", costRows, c.stored["color"] + c.stored["a"]},
 		} {
 			got := c.decompressed(t, deltaskip.Query{Where: tt.where, Columns: []string{"a"}}, tt.rows)
 			if got == 0 || got > tt.most {
@@ -258,4 +259,23 @@ func TestALaterConditionIsDecodedOnlyForTheRowsThatAreLeft(t *testing.T) {
 			return mem.bytes.Load()
 		})
 	})
+}
+
+// A match that referred to the values of its window would keep them alive until its batch is full.
+func TestCollectedMatchesHoldOnlyTheirOwnValues(t *testing.T) {
+	const windows = 40
+	fields := []*schema.Field{newField(t, "a", "bigint")}
+	b := array.NewRecordBuilder(memory.NewGoAllocator(), arrowSchema(t, fields...))
+	for a := range int64(windows * datacolumn.BatchRows) {
+		appendValue(b.Field(0), a)
+	}
+	data := writeByArrow(t, b.NewRecordBatch(), parquet.WithDictionaryDefault(false))
+	file := writtenFile{data: data, rows: windows * datacolumn.BatchRows}
+	c := &costTable{Table: open(t, storeTable(t, fields, nil, file))}
+	var mem totalAllocator
+	c.decompressed(t, deltaskip.Query{Where: "a % ? = 7", Args: []any{datacolumn.BatchRows}, Allocator: &mem}, windows)
+	const windowBytes = 8 * datacolumn.BatchRows
+	if got := mem.bytes.Load(); got > 4*windowBytes {
+		t.Errorf("%d bytes were allocated for windows of %d", got, windowBytes)
+	}
 }
