@@ -15,6 +15,8 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -54,7 +56,7 @@ type falseCase struct {
 	matches func(id int64) bool
 }
 
-// check scans and counts the file from near and far. Every seventh row is deleted.
+// check scans and counts the file from near and far, and searches it for hits. Every seventh row is deleted.
 func (f countingFile) check(t *testing.T, cases []falseCase) {
 	var deleted []int64
 	for id := int64(2); id < falseRows; id += 7 {
@@ -69,6 +71,9 @@ func (f countingFile) check(t *testing.T, cases []falseCase) {
 				want = append(want, id)
 			}
 		}
+		if got := hitRows(t, f.fields, file, c.where); !slices.Equal(got, want) {
+			t.Errorf("%s: %d hits, want %d", c.where, len(got), len(want))
+		}
 		for _, table := range []*deltaskip.Table{open(t, store), open(t, &farStore{Store: store})} {
 			q := deltaskip.Query{Where: c.where, Allocator: arrowtest.Allocator(t)}
 			got := scanCountingRows(t, table, q)
@@ -80,6 +85,17 @@ func (f countingFile) check(t *testing.T, cases []falseCase) {
 			}
 		}
 	}
+}
+
+func hitRows(t *testing.T, fields []*schema.Field, f writtenFile, where string) (positions []int64) {
+	reads := []*predicate.Predicate{bind(t, parseSchema(t, fields), where)}
+	matcher, err := rows.Compile(reads, rows.Options{Allocator: arrowtest.Allocator(t)})
+	must(t, err)
+	for hit, err := range matcher.All(t.Context(), &rows.File{Data: bytes.NewReader(f.data), Deleted: f.deleted}) {
+		must(t, err)
+		positions = append(positions, hit.Row)
+	}
+	return positions
 }
 
 // scanCountingRows returns the ids of a query, and checks that the other columns belong to the same rows.

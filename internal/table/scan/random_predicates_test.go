@@ -89,6 +89,22 @@ func (table *randomTable) drawConjunction(t *testing.T) conjunction {
 	return c
 }
 
+// drawLongConjunction returns a conjunct for each of 40 sets of columns. Each excludes a few rows that no other does.
+func (table *randomTable) drawLongConjunction(t *testing.T) conjunction {
+	const conjuncts = 40
+	var c conjunction
+	for number, set := range table.random.Perm(1 << len(table.kinds))[:conjuncts] {
+		arms := []string{fmt.Sprintf("id %% 64 <> %d", number)}
+		for i, kind := range table.kinds {
+			if set>>i&1 == 1 {
+				arms = append(arms, fmt.Sprintf("id %% 3 = 0 AND %s IS NULL", kind.name))
+			}
+		}
+		c = append(c, table.evaluate(t, "("+strings.Join(arms, " OR ")+")"))
+	}
+	return c
+}
+
 var placeholder = regexp.MustCompile(`\{(k|op)\}`)
 
 // drawCondition returns a condition that can't fail.

@@ -34,16 +34,32 @@ func TestScansOfRandomTablesEqualTheScalarEvaluator(t *testing.T) {
 		for range predicatesPerTable {
 			var kept keptStrings
 			for where := range table.drawConjunction(t).permutations() {
-				c := &scanCheck{T: t, table: table, where: where, kept: &kept}
-				c.opened = pick(table.random, near, near, near, far, far, nearAndTight, farAndTight)
-				c.expect()
-				c.drawQuery()
-				c.checkScan()
-				c.checkCount()
+				opened := pick(table.random, near, near, near, far, far, nearAndTight, farAndTight)
+				checkQuery(t, table, opened, where, &kept)
 			}
 			kept.check(t)
 		}
 	})
+}
+
+// A sieve has a limited number of conditions, and its last one gets all further conjuncts. Invariant 1.
+func TestManyConjunctsEqualTheScalarEvaluator(t *testing.T) {
+	eachRandomTable(t, 3, allcases.Share(2, 30), func(t *testing.T, table *randomTable) {
+		where := table.drawLongConjunction(t)
+		var kept keptStrings
+		checkQuery(t, table, open(t, table.store(t)), where, &kept)
+		kept.check(t)
+		checkHits(t, table, where)
+	})
+}
+
+// checkQuery scans and counts the rows of a predicate, with random columns and options.
+func checkQuery(t *testing.T, table *randomTable, opened *deltaskip.Table, where conjunction, kept *keptStrings) {
+	c := &scanCheck{T: t, table: table, opened: opened, where: where, kept: kept}
+	c.expect()
+	c.drawQuery()
+	c.checkScan()
+	c.checkCount()
 }
 
 // A scanCheck compares one query with the scalar evaluator.
