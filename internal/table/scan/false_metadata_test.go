@@ -156,6 +156,19 @@ func TestALateWrongPageIndexGivesEachRowOnce(t *testing.T) {
 	}
 }
 
+// The wrong index of column copy leaves out row 18,000. The cheaper condition on id drops all candidates after that
+// row, so no value of copy is needed near it. Invariant 1.
+func TestAWrongPageIndexOfALaterConditionHidesNoRow(t *testing.T) {
+	const copyColumn = 1
+	right := newCountingFile(t, parquet.WithPageIndexEnabled(true), parquet.WithDictionaryDefault(false))
+	right.withFirstRow(t, copyColumn, 18_000, 18_001).check(t, []falseCase{
+		{"id % 6000 = 0 AND copy >= 18000 AND copy % 9 % 5 = 0", func(id int64) bool { return id == 18_000 }},
+		{"id % 6000 = 0 AND (copy >= 18000 OR copy < 13000) AND copy % 3 % 5 = 0", func(id int64) bool {
+			return id%6000 == 0
+		}},
+	})
+}
+
 // withFalseDictionaries returns the file with a footer that counts all plain pages as pages with a dictionary.
 func (f countingFile) withFalseDictionaries(t *testing.T) countingFile {
 	// These are PageEncodingStats of data pages (0), with PLAIN (0) and with RLE_DICTIONARY (8, as a zigzag number).
@@ -174,11 +187,12 @@ func (f countingFile) withFalseDictionaries(t *testing.T) countingFile {
 	return f
 }
 
-// Each dictionary here has values that match and values that don't. Otherwise it decides its row group without a page,
-// as statistics do. Invariant 1.
+// Each dictionary here has a value that matches. One without any ends its row group before a page is read, so a false
+// footer then hides rows, as false statistics do. Invariant 1.
 func TestFalseDictionariesOfAFooterGiveTheRightRows(t *testing.T) {
 	cases := []falseCase{
 		{"slow % 2 = 0", func(id int64) bool { return id/1000%2 == 0 }},
+		{"coalesce(slow, 0) % 10 <> 7", func(id int64) bool { return id/1000%10 != 7 }}, // the whole dictionary matches
 		{"id % 3 = 0", func(id int64) bool { return id%3 == 0 }},
 		{"id % 3 = 0 AND slow % 2 = 1", func(id int64) bool { return id%3 == 0 && id/1000%2 == 1 }},
 		{"copy % 2 = slow % 2", func(id int64) bool { return id%2 == id/1000%2 }},
