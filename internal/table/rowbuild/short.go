@@ -11,6 +11,7 @@ func AppendShort(dst, text []byte) []byte {
 		return append(dst, text...)
 	}
 	to, from := (*[ShortBytes]byte)(dst[len(dst):cap(dst)]), (*[ShortBytes]byte)(text[:ShortBytes])
-	*(*[16]byte)(to[:]), *(*[16]byte)(to[16:]) = [16]byte(from[:]), [16]byte(from[16:]) // one copy would call memmove
+	*(*[16]byte)(to[:]) = [16]byte(from[:]) // one copy would call memmove, and a tuple would pass through the stack
+	*(*[16]byte)(to[16:]) = [16]byte(from[16:])
 	return dst[:len(dst)+len(text)]
 }

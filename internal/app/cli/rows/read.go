@@ -6,14 +6,19 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/spf13/cobra"
 
 	live "github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/parquet/recycle"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
+
+// reusedBytes holds the strings of a few batches.
+const reusedBytes = 8 << 20
 
 // readFlags are the flags of deltaskip read.
 type readFlags struct {
@@ -83,6 +88,10 @@ func (a *app) read(ctx context.Context, name string, f *readFlags) error {
 		}
 		return t.Explain(err)
 	}
+	// A scan reuses no memory of strings, because programs may keep them. The writers of rows keep none.
+	mem := &recycle.Allocator{Allocator: memory.DefaultAllocator, MaxFreeBytes: reusedBytes, Clear: true}
+	defer mem.Close()
+	q.Allocator = mem
 	r, err := t.Reader(ctx, q)
 	if err != nil {
 		return t.Explain(err)
