@@ -116,12 +116,14 @@ func (x *Search) Filter(ctx context.Context, rows *datacolumn.Selection, fetched
 // Sieve returns a new sieve for a decoder of the file, which leaves the rows that Filter would. The read must not be
 // nil.
 func (x *Search) Sieve() datacolumn.Sieve {
-	return x.s.newSieve(func(row int64, cause error) error {
+	sieve := x.s.newSieve(func(row int64, cause error) error {
 		if err := failureOf(row, cause); err != nil {
 			return err
 		}
 		return &unsureError{Row: row, Reason: x.s.whyUnsure()}
 	})
+	sieve.TrustsFooter = true
+	return sieve
 }
 
 func (s *scan) whyUnsure() string {

@@ -92,7 +92,7 @@ func (p *pass) open() (err error) {
 	var tested []*Column
 	if p.Sieve != nil {
 		tested = p.Sieve.Columns()
-		o.codedAlone = p.Cursor == nil // the callers of cursors are writers, whose latency counts more
+		o.codedAlone = p.Cursor == nil // checks and changes have cursors, and read the codes in any case
 		if runs := p.Wanted.narrow(p.GroupRuns); runs.Count() < p.File.GroupRows(p.Number) {
 			o.watched = runs
 		}

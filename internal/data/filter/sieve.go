@@ -21,6 +21,9 @@ type Sieve struct {
 	// Undecided gets the position of an undecided row in the file, and the result of [Filter.Explain]. All matches
 	// before that row have been kept. If it returns nil, the row is kept too.
 	Undecided func(row int64, cause error) error
+	// TrustsFooter ends a row group if no value of a dictionary matches, and the footer says that all pages use it. A
+	// false footer then hides rows, as false statistics do.
+	TrustsFooter bool
 
 	Evaluated int64 // counts the rows that it has got
 

@@ -12,9 +12,8 @@ import (
 )
 
 // Most columns have a dictionary, and most conditions are about one column, or about a few with small dictionaries.
-// Such a condition is evaluated once for each combination of their values. A row then costs one lookup in a table, and
-// no row is read if no combination matches. That trusts the footer, as skipping by statistics does. But a false footer
-// must never add a row, so the codes are read even if all combinations match.
+// Such a condition is evaluated once for each combination of their values. A row then costs one lookup in a table.
+// The codes are read even if all combinations match, because a false footer must never add a row.
 
 // rowsPerCombination is the least number of rows that pay for making a combination of several values.
 const rowsPerCombination = 4
@@ -69,7 +68,7 @@ func (s *Sieve) judge(st *stage, rows float64) error {
 		}
 	}
 	t.status = judged
-	if !t.hasMatch {
+	if !t.hasMatch && (s.TrustsFooter || t.coded == 0) {
 		return errNoMatch
 	}
 	return nil

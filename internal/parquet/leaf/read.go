@@ -31,7 +31,8 @@ type Selection struct {
 //
 //   - The values get large: see Limits.RunBytes. A selected row is still read to its end.
 //   - A column of Views has taken one step, even within a row.
-//   - A column of Codes comes to a page that differs in its use of the dictionary, even within a row.
+//   - A column of Codes comes to a page that differs in its use of the dictionary. That may be within a row, so select
+//     rows of Codes only in a flat leaf.
 //   - Entries are selected, and a page of a repeated and located chunk ends. The caller can't know how many entries its
 //     rows have.
 func (c *Column) Read(e *Entries, s Selection) error {

@@ -201,3 +201,18 @@ func TestFalseDictionariesOfAFooterGiveTheRightRows(t *testing.T) {
 	const threeValues = 24
 	newCountingFile(t, parquet.WithDictionaryPageSizeLimit(threeValues)).withFalseDictionaries(t).check(t, cases)
 }
+
+// A check that missed these rows would miss a conflict.
+func TestHitsDontTrustADictionaryWithoutAMatch(t *testing.T) {
+	f := newCountingFile(t, parquet.WithDictionaryPageSizeLimit(24)).withFalseDictionaries(t)
+	var want []int64
+	for id := range int64(falseRows) {
+		if id/1000%10 == 7 {
+			want = append(want, id)
+		}
+	}
+	got := hitRows(t, f.fields, writtenFile{data: f.data, rows: falseRows}, "slow % 10 = 7")
+	if !slices.Equal(got, want) {
+		t.Errorf("%d hits, want %d", len(got), len(want))
+	}
+}
