@@ -13,7 +13,7 @@ type columns struct {
 	o     *Options
 	known names
 	list  []*column
-	found map[string]*column   // by key
+	found map[string]*column   // by known.identity
 	names []string             // of the columns of the current source
 	json  *records.JSONBuilder // has seen all sources of JSON lines; nil before the first
 	bytes int64                // about the memory that the rows so far will take, or less
@@ -44,10 +44,11 @@ func (c *columns) add(f arrow.Field) *column {
 	if isKnown {
 		f = known
 	}
-	found := c.found[key(f.Name)]
+	identity := c.known.identity(f.Name)
+	found := c.found[identity]
 	if found == nil {
 		found = &column{Field: f, given: f.Type}
-		c.found[key(f.Name)] = found
+		c.found[identity] = found
 		c.list = append(c.list, found)
 	}
 	found.Nullable = found.Nullable || f.Nullable

@@ -174,11 +174,12 @@ func (d *csvDecoder) checkHeader(before *splitter, known names) error {
 			d.line)
 	}
 	for _, name := range d.header {
-		if seen[key(name)] && name != "" {
+		identity := known.identity(name)
+		if seen[identity] && name != "" {
 			return fmt.Errorf("line %d: the header has the column %.60q twice: rename one, or add --no-header "+
 				"if the file has no header", d.line, name)
 		}
-		seen[key(name)] = true
+		seen[identity] = true
 	}
 	return nil
 }

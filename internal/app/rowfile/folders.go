@@ -191,7 +191,8 @@ func (in *input) withFolders(s *arrow.Schema, emit func(arrow.RecordBatch) error
 	return func(batch arrow.RecordBatch) error {
 		fields := batch.Schema().Fields()
 		has := func(column string) bool {
-			return slices.ContainsFunc(fields, func(f arrow.Field) bool { return key(f.Name) == key(column) })
+			identity := known.identity(column)
+			return slices.ContainsFunc(fields, func(f arrow.Field) bool { return known.identity(f.Name) == identity })
 		}
 		var added []arrow.Array
 		defer func() { datacolumn.Release(added) }()

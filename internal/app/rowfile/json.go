@@ -168,7 +168,7 @@ func addLines(b *records.JSONBuilder, from *block) error {
 	for {
 		line, rest, ended := strings.Cut(from.text, "\n")
 		if !ended && from.err != nil && from.err != io.EOF && from.err != errLongRecord {
-			return fmt.Errorf("records: reading line %d: %w", from.lines+1, from.err)
+			return fmt.Errorf("reading line %d: %w", from.lines+1, from.err)
 		}
 		line = strings.TrimSuffix(line, "\r")
 		err := b.Add(unsafe.Slice(unsafe.StringData(line), len(line))) // Add doesn't change the line
@@ -202,7 +202,7 @@ func (c *columns) jsonBuilder() (_ *records.JSONBuilder, err error) {
 		}
 	}
 	for _, f := range c.known.fields {
-		if c.found[key(f.Name)] == nil {
+		if c.found[c.known.identity(f.Name)] == nil {
 			known = append(known, f)
 		}
 	}

@@ -6,18 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
+	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 )
 
 // Options control how rows are read. The zero value works.
@@ -195,11 +194,11 @@ func (r *Reader) Place(row int64) string {
 // names finds the fields of a schema by name.
 type names struct {
 	fields []arrow.Field
-	index  map[string]int
+	index  rowbuild.Names
 }
 
 func namesOf(s *arrow.Schema) names {
-	n := names{index: map[string]int{}}
+	n := names{index: rowbuild.Names{}}
 	if s != nil {
 		for _, f := range s.Fields() {
 			n.add(f)
@@ -209,15 +208,23 @@ func namesOf(s *arrow.Schema) names {
 }
 
 func (n *names) add(f arrow.Field) {
-	n.index[key(f.Name)] = len(n.fields)
+	n.index.Add(f.Name, len(n.fields))
 	n.fields = append(n.fields, f)
 }
 
-// key is equal for names that differ only in letter case, or in how accents are encoded.
-func key(name string) string { return strings.ToLower(norm.NFC.String(name)) }
+// key is short for [rowbuild.NameKey].
+func key(name string) string { return rowbuild.NameKey(name) }
+
+// identity is equal for names of the same column, which may be one of n or a new one. Two fields of n may have one key.
+func (n names) identity(name string) string {
+	if f, ok := n.find(name); ok {
+		return f.Name
+	}
+	return key(name)
+}
 
 func (n names) find(name string) (arrow.Field, bool) {
-	if i, ok := n.index[key(name)]; ok {
+	if i, ok := n.index.Find(name); ok {
 		return n.fields[i], true
 	}
 	return arrow.Field{}, false

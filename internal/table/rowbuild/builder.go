@@ -36,7 +36,6 @@ type Builder struct {
 
 	optional []optionalColumn
 	scratch  []byte       // the last string that had escapes
-	lower    []byte       // the last key in lower case
 	onKey    func([]byte) // see WatchKeys; may be nil
 
 	depth int      // of the value that is being read

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -36,9 +35,9 @@ type Column struct {
 	Data      []byte  // a boolean takes a byte
 	Offsets   []int32 // n+1 positions in data or in the children, for text, lists and maps
 	Children  []*Column
-	outermost *Column        // the column of the schema that this one is, or lies in; nil if it is inferred
-	byName    map[string]int // positions of the children of a struct, by their names in lower case
-	required  []*Column      // the children of a struct that refuse NULL
+	outermost *Column   // the column of the schema that this one is, or lies in; nil if it is inferred
+	byName    Names     // of the children of a struct
+	required  []*Column // the children of a struct that refuse NULL
 }
 
 // A span has the NULLs from position from up to, but not including, to.
@@ -130,13 +129,13 @@ func (c *Column) setType(t schema.Type) {
 	case schema.String, schema.Binary, schema.Array, schema.Map:
 		c.Offsets = make([]int32, c.Len+1)
 	case schema.Struct:
-		c.byName = map[string]int{}
+		c.byName = Names{}
 	}
 }
 
 // add adds a field to a struct.
 func (c *Column) add(child *Column) {
-	c.byName[strings.ToLower(child.Field.Name)] = len(c.Children)
+	c.byName.Add(child.Field.Name, len(c.Children))
 	c.Children = append(c.Children, child)
 	if child.Required {
 		c.required = append(c.required, child)

@@ -44,7 +44,7 @@ func (p *Builder) addField(c *Column, name string) *Fault {
 	p.added++
 	p.undo = append(p.undo, func() {
 		c.Children = c.Children[:len(c.Children)-1]
-		delete(c.byName, strings.ToLower(name))
+		c.byName.remove(name)
 		p.added--
 	})
 	return nil

@@ -328,12 +328,11 @@ func (p *Builder) WatchKeys(watch func(key []byte)) {
 	}
 }
 
-// find returns the position of the field that a key names in any letter case, or -1 if the key is to be ignored.
+// find returns the position of the field that a key names, or -1 if the key is to be ignored.
 func (p *Builder) find(c *Column, key []byte, isNull bool) (int, *Fault) {
-	i, ok := c.byName[string(key)]
+	i, ok := c.byName[string(key)] // most keys are in lower case
 	if !ok {
-		p.lower = appendLower(p.lower[:0], key)
-		i, ok = c.byName[string(p.lower)]
+		i, ok = c.byName.Find(View(key))
 	}
 	switch {
 	case ok:
@@ -344,18 +343,6 @@ func (p *Builder) find(c *Column, key []byte, isNull bool) (int, *Fault) {
 		return len(c.Children), p.addField(c, string(key))
 	}
 	return 0, Faultf("the table has no such column: add it to the table, or leave it out")
-}
-
-func appendLower(dst, text []byte) []byte {
-	for _, c := range text {
-		if c >= 0x80 {
-			return bytes.ToLower(text)
-		} else if c-'A' < 26 {
-			c |= 0x20
-		}
-		dst = append(dst, c)
-	}
-	return dst
 }
 
 // leaveOutOptional notes which optional columns the current row lacks. All rows of a batch must agree on that.
