@@ -9,6 +9,9 @@
 // converted (csv_quick.go) column by column. All other rows are read one by one (csv_read.go, csv_batches.go).
 // A block from a pipe also ends after a second (impatient.go), so rows and errors don't wait for a slow writer.
 //
+// A new table is created only after its rows were checked. The batches of that pass are saved for the pass that writes
+// them (saved.go).
+//
 // A JSON array becomes JSON lines as it is read (json_array.go).
 //
 // A file below folders such as site=oslo gets their values as columns (folders.go).
@@ -24,5 +27,6 @@
 //     NULL and the empty string stay apart.
 //  4. Text stays text: no CSV field begins a formula, and no cell of a table has a control character.
 //  5. Memory depends on the size of a batch, and not on the size of the input.
-//  6. Rows, types, notes and errors don't depend on where blocks end, or on the number of goroutines.
+//  6. Rows, types, notes and errors don't depend on where blocks end, or on the number of goroutines. Rows and
+//     errors don't depend on which batches are saved.
 package rowfile

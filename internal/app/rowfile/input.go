@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -41,6 +42,14 @@ type input struct {
 	o     *Options
 	spool *spool // has the bytes of a pipe; nil until it is needed
 	rows  int64  // yielded by the last stream
+
+	bytesRead atomic.Int64 // by the last call of read
+}
+
+// progress counts and reports bytes that were read.
+func (in *input) progress(bytes int) {
+	in.bytesRead.Add(int64(bytes))
+	in.o.Progress(bytes)
 }
 
 // content has the bytes of an input.
@@ -54,6 +63,7 @@ const headBytes = 512
 
 // read opens the input, and calls use with its decoder. If keep is set, the input can be read again.
 func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) error {
+	in.bytesRead.Store(0)
 	outer := ctx
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -92,7 +102,7 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	}
 	needsWhole := format == Parquet || format == Arrow && begins(head, arrowFileMagic) // their index is at the end
 	if needsWhole && c.whole == nil {
-		copied, progress := in.spool, in.o.Progress
+		copied, progress := in.spool, in.progress
 		if copied == nil || c.Reader != packed.Reader {
 			if copied, err = newSpool(io.NopCloser(c)); err != nil {
 				return err
@@ -172,7 +182,7 @@ func cutOff(err error) error {
 // open returns the bytes of the input. The caller calls done.
 func (in *input) open(ctx context.Context, keep bool) (c content, done func(), err error) {
 	if in.spool != nil {
-		at := &watched{ctx: ctx, ReaderAt: in.spool, progress: in.o.Progress}
+		at := &watched{ctx: ctx, ReaderAt: in.spool, progress: in.progress}
 		return content{Reader: bufio.NewReader(io.NewSectionReader(at, 0, math.MaxInt64))}, func() {}, nil
 	}
 	source, err := in.Open(ctx)
@@ -181,13 +191,13 @@ func (in *input) open(ctx context.Context, keep bool) (c content, done func(), e
 	}
 	done = func() { _ = source.Close() } // it was only read
 	if file, ok := source.(*os.File); ok {
-		if c, err = fileContent(ctx, file, in.o.Progress); err != nil {
+		if c, err = fileContent(ctx, file, in.progress); err != nil {
 			done()
 		}
 		return c, done, err
 	}
 	if !keep {
-		pipe := &watched{ctx: ctx, Reader: source, progress: in.o.Progress}
+		pipe := &watched{ctx: ctx, Reader: source, progress: in.progress}
 		return content{Reader: bufio.NewReaderSize(pipe, chunkBytes)}, done, nil
 	}
 	if in.spool, err = newSpool(source); err != nil {

@@ -50,14 +50,16 @@ type Options struct {
 	described bool
 	// Tests set these, to cut text in other ways. 0 means the default.
 	blockRows, readBytes, workers int
+	savedBytes                    int64 // tests set it in place of maxSavedBytes
 }
 
 // A Reader reads the rows of several sources, one after the other. Close it when you are done.
 type Reader struct {
 	o      Options
 	inputs []*input
-	last   int64 // rows in the last batch
-	keep   bool  // the sources will be read again
+	last   int64         // rows in the last batch
+	keep   bool          // the sources will be read again
+	saved  *savedBatches // see SaveBatches; may be nil
 
 	unclear   error // see Unclear
 	unrelated error // see Unrelated
@@ -90,6 +92,7 @@ func (r *Reader) Close() {
 	for _, in := range r.inputs {
 		in.spool.close()
 	}
+	r.DropSavedBatches()
 }
 
 // A decoder reads one source in its format. It is used for one call.
@@ -156,7 +159,11 @@ func (r *Reader) Rows(ctx context.Context, s *arrow.Schema) Stream {
 				}
 				return ctx.Err()
 			}
-			err := in.read(ctx, r.keep, func(d decoder) error { return d.decode(s, in.withFolders(s, emit)) })
+			emit = in.withFolders(s, emit)
+			isSaved, err := r.saved.replay(in, s, emit)
+			if !isSaved {
+				err = in.read(ctx, r.keep, func(d decoder) error { return r.saved.decode(in, d, s, emit) })
+			}
 			if errors.Is(err, errStopped) {
 				return
 			}

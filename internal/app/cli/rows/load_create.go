@@ -37,7 +37,10 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 	if l.table != nil && !l.DryRun {
 		return nil
 	}
-	return l.checkAndCreate(ctx, l.columns, func(rules *datafile.Table, table *schema.Table) (err error) {
+	if !l.DryRun {
+		l.input.SaveBatches()
+	}
+	err := l.checkAndCreate(ctx, l.columns, func(rules *datafile.Table, table *schema.Table) (err error) {
 		if where != nil {
 			e, err := where(table)
 			if err == nil {
@@ -58,6 +61,10 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 		l.out.RowsInserted = l.input.Count()
 		return nil
 	})
+	if !l.out.Created { // another program's table may have defaults, so it must learn which keys the lines lack
+		l.input.DropSavedBatches()
+	}
+	return err
 }
 
 func conforms(rules *datafile.Table, batch arrow.RecordBatch) error {
