@@ -103,6 +103,27 @@ func TestEachRouteReportsItsCompaction(t *testing.T) {
 	}
 }
 
+func TestALostRaceIsNoFailureOfAnAutomaticCompaction(t *testing.T) {
+	for name, route := range routes {
+		t.Run(name, func(t *testing.T) {
+			store := &hooked{Mem: &storetest.Mem{}}
+			manual := map[string]string{"delta.autoOptimize.autoCompact": "false"}
+			other := appendMany(t, store, definition.Options{Properties: manual}, 20)
+			var counters conflict.Counters
+			compact := route(t, store, &counters)
+			store.hook.Store(new(func() { must(other.SetProperties(t.Context(), map[string]string{"owner": "us"})) }))
+			err := compact()
+			isCall := name == "table"
+			if errors.Is(err, conflict.ErrConflict) != isCall || (counters.CompactionsFailed.Load() > 0) != isCall {
+				t.Errorf("got %v: %s", err, &counters)
+			}
+			if counters.Compactions.Load() != 1 || counters.CompactionFilesRemoved.Load() != 0 {
+				t.Errorf("want one compaction without files: %s", &counters)
+			}
+		})
+	}
+}
+
 // startVacuum logs the start of a VACUUM that keeps nothing. Some appends follow.
 func startVacuum(t *testing.T, table *deltaskip.Table, appends int) {
 	const start = `{"commitInfo":{"operation":"VACUUM START","operationParameters":{"specifiedRetentionMillis":"0"}}}`
