@@ -73,7 +73,7 @@ func (b *bundle) attempt(ctx context.Context) error {
 	x := b.x
 	x.call.PassOn() // each member has polled the log during its call
 	x.discardAll()
-	x.result = Result{Attempts: x.result.Attempts + 1, Conflicts: x.result.Conflicts}
+	x.resetResult(x.result.Attempts + 1)
 	b.members, b.writes, b.reads = nil, &overlay.Overlay{}, nil
 	b.operation = ""
 	txn, _, err := x.beginReading(ctx)

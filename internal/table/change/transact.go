@@ -22,7 +22,7 @@ func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbo
 			return s.commit(ctx)
 		}
 		x.discardAll()
-		x.result = Result{Attempts: len(x.result.Conflicts) + 1, Conflicts: x.result.Conflicts}
+		x.resetResult(len(x.result.Conflicts) + 1)
 		txn, err := x.beginNewest(ctx)
 		if err == nil {
 			x.view, err = newView(x.Target, txn)
@@ -116,3 +116,8 @@ var (
 	errChangeRunning   = errors.New("another change of the transaction is running: make one at a time")
 	errDefinition      = errors.New("a transaction can't change the table's definition: add columns before it")
 )
+
+// resetResult begins an attempt that keeps no work of the earlier ones. The figures that cover all attempts stay.
+func (x *execution) resetResult(attempt int) {
+	x.result = Result{Attempts: attempt, Conflicts: x.result.Conflicts, FilesSearched: x.result.FilesSearched}
+}

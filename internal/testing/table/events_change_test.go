@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -151,6 +152,29 @@ func TestAChangeThatIsRedoneHasOneEvent(t *testing.T) {
 		Operation: "update", Version: 5, RowsUpdated: 2, Attempts: 2,
 		FilesSearched: 2, FilesMarked: 1, FilesAdded: 1, BytesAdded: bytesOnlyIn(w.sizes(), before),
 	})
+}
+
+func TestATransactionCountsTheSearchesOfAllAttempts(t *testing.T) {
+	ctx := t.Context()
+	var w *watchedTable
+	interfere := sync.OnceFunc(func() { w.succeeds(w.other.Delete(ctx, "id = 1")) })
+	var began atomic.Bool
+	beforeRewrite := func(c storetest.Call) storetest.Fault {
+		if began.Load() && c.Op == storetest.PutIfAbsent && strings.HasSuffix(c.Name, ".parquet") {
+			interfere()
+		}
+		return nil
+	}
+	faulty := func(s logstore.Store) logstore.Store { return storetest.Faulty(s, beforeRewrite) }
+	w = newWatchedTable(t, deltaskip.Definition{}, faulty)
+	began.Store(true)
+	result, err := w.Transact(ctx, func(tx *deltaskip.Tx) error {
+		_, err := tx.Delete(ctx, "id = 2")
+		return err
+	})
+	if err != nil || result.FilesSearched != 2 { // the file, and the one that the other writer has made of it
+		t.Errorf("got %+v, %v", result, err)
+	}
 }
 
 func TestEventsOfSharedChangesAddUpToTheTable(t *testing.T) {
