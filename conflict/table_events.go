@@ -33,7 +33,8 @@ type Changed struct {
 	RowsInserted, RowsUpdated, RowsDeleted int64
 
 	// Shared is the number of other calls whose rows were written together with these. Only the first of all these
-	// calls has their files and bytes, so the sums over all events are right.
+	// calls has their files and bytes, so sums count them once. If that call has ended before the commit, with an
+	// unknown outcome, no event has them.
 	Shared         int
 	FilesSearched  int   // for the rows to change, over all attempts
 	FilesAdded     int   // data files, including those that replace rewritten ones
@@ -49,7 +50,8 @@ type Changed struct {
 }
 
 // Compacted reports a compaction. A call of Compact has one event, unless it is a dry run. An automatic compaction has
-// one if it finds work, or fails. The figures count what was committed, even if a later step has failed.
+// one if it finds work, or fails. Losing to another writer is no failure of an automatic compaction. The figures count
+// what was committed, even if a later step has failed.
 type Compacted struct {
 	Automatic bool
 	Version   int64 // of the last commit; -1 if there was none
