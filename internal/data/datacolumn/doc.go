@@ -25,8 +25,11 @@
 // that, or is in a local file, is read while it is decoded. A [Cursor] carries out the plans of a file in order. A scan
 // carries them out in parallel. Both first reserve the memory: see package budget.
 //
-// Decode. A [Decoder] makes batches of about a megabyte, however well the rows were compressed. It checks each page
-// against the index that led to it, and goes on without the index if that is wrong.
+// Decode. A [Decoder] takes the wanted rows in windows of some thousand. Its [Sieve] narrows a window, and asks the
+// [Group] for each column only when a condition needs it, and only for the rows that are left. The result's columns are
+// decoded for the matches, or take them from the sieve's readers. Batches have about a megabyte, however well the rows
+// were compressed. The decoder checks each page against the index that led to it, and goes on without the index if that
+// is wrong.
 //
 // These alternatives were rejected:
 //

@@ -8,6 +8,10 @@
 // Arrow's own reader is unsuited for checkpoints: they have hundreds of leaves, of which only a few are needed, deep
 // inside structs. Also, their bytes may be hostile.
 //
+// A column has one read, for checkpoints and data files alike. It takes a [Selection], and copies each selected value
+// once: from its page or its dictionary into the memory of an array. Decompressing plain pages into that memory instead
+// would gain less than a twentieth of a scan, because the copy finds them in the processor's cache.
+//
 // A reader of a few rows lists their pages, and [File.Hold] requests them all at once. If the file's reader is a
 // [Cache], footers, page indexes and pages are decoded once for all readers of the file. [File.Pick] copies single
 // values out of large pages and dictionaries, and its [Bookmarks] spare later calls most of their bytes.

@@ -1,13 +1,16 @@
 // Package scan reads the rows of one version of a table that match a predicate. Programs use it through Scan, Reader
 // and Count of the package deltaskip.
 //
-//	Query ──► Version.Files ──► select ──► fetch ──► filter ──► fetch ──► decode ──► Reader
-//	          statistics of     by keys,   the columns of the   the columns of the
-//	          files             by bounds  predicate            rows that match
+//	Query ──► Version.Files ──► select ──► fetch ──► filter and decode ──► Reader
+//	          statistics of     by keys,
+//	          files             by bounds
 //
 // Package datacolumn explains these steps, which all readers of data files share. A scan adds parallelism. A row group
 // is the unit of work: it has a goroutine, which holds one of Query.Workers turns while it computes, and none while it
-// waits for a remote store. If the pages are small, one fetch gets them all.
+// waits for a remote store.
+//
+// Usually one pass filters a row group and decodes its matches. The filter gets a pass of its own where that saves more
+// than decoding some columns twice costs: see task.readsOnce. A remote store then sends only the pages with matches.
 //
 // To follow a scan from Table.Scan to its batches, read:
 //
@@ -25,8 +28,8 @@
 // Invariants:
 //
 //  1. A scan returns each live row for which the predicate is TRUE once, and no other row, or it ends with an error. A
-//     row for which the predicate can't be evaluated is an error. False statistics in the log may hide rows, but never
-//     add one: see whole.go.
+//     row for which the predicate can't be evaluated is an error. False statistics in the log or in a footer may hide
+//     rows, but never add one: see whole.go.
 //  2. The rows don't depend on the number of workers, on caches, or on how far away the store is. Their order does,
 //     unless Query.Ordered is set.
 //  3. Memory doesn't grow with the number of rows. Pages, bitmaps and batches are reserved from the table's budget,
