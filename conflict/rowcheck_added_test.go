@@ -33,7 +33,7 @@ func TestExactReadsTheRowsOfAddedFiles(t *testing.T) {
 				a := r.file("a", 1, 5, 9)
 				return []action.Action{gone(a), r.without(a, 1)}
 			},
-			counts: Counts{Winners: 1, FilesConsidered: 1, SkippedByRows: 1, FilesRead: 1, RowsRead: 3}},
+			counts: Counts{Winners: 1, FilesConsidered: 1, SkippedByRows: 1, FilesRead: 1, RowsRead: 2}},
 		{name: "the first file in log order", reads: []string{"id = 5"},
 			files: func(r *rowTable) []action.Action {
 				return []action.Action{r.file("a", 1, 9), r.file("b", 100, 200), r.file("c", 4, 5, 6), r.file("d", 5)}
