@@ -51,30 +51,32 @@ func (f *File) openGroup(
 	}
 	for _, c := range g.columns[:len(tested)] {
 		for _, r := range c.readers {
-			r.valuesMem = leaf.Reused(mem)
-			r.coded = r.chunk.Coded() && c.isLeaf(r.leafColumn)
-			for _, run := range o.watched {
-				r.chunk.Watch(run.From, run.To)
-			}
+			r.serveSieve(c.Column, o)
 			g.tested = append(g.tested, r)
 		}
 	}
-	var own []*leafReader // those without a source
-	for i, r := range g.readers {
-		use := o.tested
-		if i >= len(g.tested) {
-			use = o.result
-			if r.feedFrom(g.tested) {
-				continue
-			}
+	own := slices.Clone(g.tested) // the readers without a source
+	for _, r := range g.readers[len(g.tested):] {
+		if !r.feedFrom(g.tested) {
+			r.index = o.result
+			own = append(own, r)
 		}
-		if err := f.prepare(r, use); err != nil {
-			return nil, err
-		}
-		own = append(own, r)
 	}
 	g.prepareOpening(ctx, f, own, o.codedAlone)
 	return g, nil
+}
+
+// serveSieve prepares a reader of a sieve's column. No caller keeps its values, so their memory is reused.
+func (r *leafReader) serveSieve(c *Column, o groupOptions) {
+	r.valuesMem = leaf.Reused(r.mem)
+	r.coded = r.chunk.Coded() && c.isLeaf(r.leafColumn)
+	r.index = o.tested
+	if r.index == ignoresIndex {
+		return
+	}
+	for _, run := range o.watched {
+		r.chunk.Watch(run.From, run.To)
+	}
 }
 
 // prepareOpening lets readers request their pages when they are first used. They share a round trip, apart from
@@ -110,6 +112,9 @@ func bytesOfReaders(readers []*leafReader) (bytes int64) {
 func (g *Group) open(ctx context.Context, f *File, readers []*leafReader, window int64) error {
 	chunks := make([]leaf.Chunk, len(readers))
 	for i, r := range readers {
+		if err := f.prepare(r); err != nil {
+			return err
+		}
 		chunks[i] = r.chunk
 	}
 	files, stop, err := f.ReadAhead(ctx, chunks, window)
@@ -144,14 +149,14 @@ func (f *File) plannedChunk(g, i int, l *leafColumn, planned []*leaf.Chunk) (lea
 }
 
 // prepare makes the chunk of a reader ready for its column.
-func (f *File) prepare(r *leafReader, use indexUse) error {
-	switch use {
+func (f *File) prepare(r *leafReader) error {
+	switch r.index {
 	case checksIndex:
 		f.Recall(&r.chunk)
 		r.chunk.Expect()
 	case jumpsByIndex:
 		if err := f.File.Locate(&r.chunk); err != nil {
-			return ColumnError(r.name, err)
+			return err
 		}
 	}
 	if r.decodeAs != nil {

@@ -22,6 +22,7 @@ type leafReader struct {
 	valuesMem memory.Allocator // for what is decoded or copied
 
 	chunk   leaf.Chunk
+	index   indexUse
 	open    func() error // sets column; nil if the reader has a source
 	column  *leaf.Column
 	entries leaf.Entries

@@ -93,8 +93,8 @@ func (p *pass) open() (err error) {
 	if p.Sieve != nil {
 		tested = p.Sieve.Columns()
 		o.codedAlone = p.Cursor == nil // checks and changes have cursors, and read the codes in any case
-		if runs := p.Wanted.narrow(p.GroupRuns); runs.Count() < p.File.GroupRows(p.Number) {
-			o.watched = runs
+		if all := p.File.GroupRows(p.Number); p.Wanted.skips(all) || p.Runs.Count() < all {
+			o.watched = p.Wanted.narrow(p.GroupRuns)
 		}
 	}
 	if p.group, err = file.openGroup(p.ctx, p.Number, tested, p.Columns, p.Allocator, o); err != nil {

@@ -169,13 +169,13 @@ type rowRange struct{ from, to int64 }
 // rows that the index has chosen: if it is wrong about their pages, it may have left out others. The rows must follow
 // those of earlier calls. The reader ends with [Column.PassWatched].
 func (c *Chunk) Watch(from, to int64) {
-	if c.Node.Rep == 0 {
+	if c.Node.Rep == 0 && c.columnIndex.bytes > 0 { // other indexes choose no rows
 		c.watched = append(c.watched, rowRange{from, to})
 	}
 }
 
 // Watched reports whether [Column.PassWatched] may have anything to do.
-func (c *Chunk) Watched() bool { return len(c.watched) > 0 && c.known() != nil }
+func (c *Chunk) Watched() bool { return len(c.watched) > 0 }
 
 // known returns the pages of the index, if the chunk is located or expects them.
 func (c *Chunk) known() []location {

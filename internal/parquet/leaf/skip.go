@@ -122,10 +122,10 @@ func (c *Column) jump(n int64) int64 {
 
 // PassWatched compares the remaining pages of [Chunk.Watch] with the index. It decompresses none of them.
 func (c *Column) PassWatched() error {
-	if !c.chunk.Watched() {
+	pages, watched := c.chunk.known(), c.chunk.watched
+	if pages == nil || len(watched) == 0 {
 		return nil
 	}
-	pages, watched := c.chunk.known(), c.chunk.watched
 	last := pages[pageOf(pages, watched[len(watched)-1].to-1)]
 	return c.Skip(max(0, last.First+last.Rows-c.done))
 }
