@@ -125,6 +125,18 @@ func TestASearchFailsOnlyForLiveRows(t *testing.T) {
 	}
 }
 
+// A delete takes the rows that a query with the same predicate returns.
+func TestHitsAndSearchesAgreeOnAGuardBelowANot(t *testing.T) {
+	table, data := numbered(t, 3, false)
+	m := matcher(t, table, Options{}, "NOT (10 / i > 6 AND i <> 0)")
+	if got, err := hits(t, m, &File{Data: data}); got != "0/0 2/0" || err != nil {
+		t.Errorf("hits %q, %v", got, err)
+	}
+	if got, err := selected(t, m, &File{Data: data}); !slices.Equal(got, []int64{0, 2}) || err != nil {
+		t.Errorf("rows %v, %v", got, err)
+	}
+}
+
 // Invariant 3, and invariant 4 of package filter.
 func TestAValueThatDoesNotFitFailsOnlyItsOwnRow(t *testing.T) {
 	table := tableOf(t, `{"name":"id","type":"long"},{"name":"v","type":"integer"}`, nil, nil)

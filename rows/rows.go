@@ -60,7 +60,8 @@ func Compile(reads []*predicate.Predicate, o Options) (*Matcher, error) {
 	}
 	if m.program = o.Program; m.program == nil {
 		var err error
-		if m.program, err = vectorized.Compile(reads, vectorized.Options{Workers: 1}); err != nil {
+		options := vectorized.Options{Verdicts: len(reads) == 1, Workers: 1}
+		if m.program, err = vectorized.Compile(reads, options); err != nil {
 			return nil, err
 		}
 	}

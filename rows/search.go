@@ -23,8 +23,8 @@ type Search struct {
 	s *scan
 }
 
-// Search reads the footer and the page index of a file. The matcher must have one read. Filter is much faster if its
-// program was compiled with [vectorized.Options].Verdicts. The caller closes the result.
+// Search reads the footer and the page index of a file. The matcher must have one read. Filter is much faster if
+// Options.Program is nil, or has [vectorized.Options].Verdicts. The caller closes the result.
 func (m *Matcher) Search(f *File) (*Search, error) {
 	if m.numReads() != 1 {
 		return nil, fmt.Errorf("a search takes one read, not %d", m.numReads())

@@ -43,14 +43,16 @@ func (v *View) compile(read conflict.Read) (_ *compiledRead, err error) {
 		return nil, err
 	}
 	c.readsData = readsData(c.bound)
-	c.whole = sync.OnceValues(func() (*rows.Matcher, error) { return v.compileWhole(c.bound) })
+	c.whole = sync.OnceValues(func() (*rows.Matcher, error) {
+		return rows.Compile([]*predicate.Predicate{c.bound}, v.rowOptions())
+	})
 	c.text = sync.OnceValue(func() boundText { return textOf(read, c.bound) })
 	listed := keys.ListedBy(c.bound, v.table.Cache)
 	if listed != nil {
 		c.keys = v.searchFor(listed.Columns, listed.Values)
 	}
 	if listed == nil || !listed.Exact {
-		if c.matcher, err = rows.Compile([]*predicate.Predicate{c.bound}, v.rowOptions()); err != nil {
+		if c.matcher, err = c.whole(); err != nil {
 			return nil, err
 		}
 	}

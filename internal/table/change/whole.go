@@ -15,18 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
-	"github.com/deltaskip/deltaskip/vectorized"
 )
-
-// compileWhole returns a matcher that can prove that all rows of a file match.
-func (v *View) compileWhole(bound *predicate.Predicate) (_ *rows.Matcher, err error) {
-	reads := []*predicate.Predicate{bound}
-	o := v.rowOptions()
-	if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
-		return nil, err
-	}
-	return rows.Compile(reads, o)
-}
 
 // readsData reports whether a predicate has a column that isn't a partition column.
 func readsData(bound *predicate.Predicate) bool {

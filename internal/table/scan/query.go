@@ -237,12 +237,8 @@ func (p *plan) compile(table *schema.Table) (err error) {
 		return err
 	}
 	p.readsData = slices.ContainsFunc(bound.Columns(), func(c *schema.Column) bool { return !c.Partition })
-	p.filter = sync.OnceValues(func() (_ *rows.Matcher, err error) {
-		reads := []*predicate.Predicate{bound}
-		if o.Program, err = vectorized.Compile(reads, vectorized.Options{Verdicts: true, Workers: 1}); err != nil {
-			return nil, err
-		}
-		return rows.Compile(reads, o)
+	p.filter = sync.OnceValues(func() (*rows.Matcher, error) {
+		return rows.Compile([]*predicate.Predicate{bound}, p.rowOptions())
 	})
 	var listed *keys.List
 	if p.Keys == nil {
