@@ -12,11 +12,15 @@ func NewRowSet(n int64) RowSet { return make(RowSet, (n+63)/64) }
 
 // Clear removes a range of rows. It includes from and excludes to.
 func (s RowSet) Clear(from, to int64) {
-	for from < to {
-		n := min(to-from, 64-from%64)
-		s[from/64] &^= ^uint64(0) >> (64 - n) << (from % 64)
-		from += n
+	if from >= to {
+		return
 	}
+	first, last := from/64, (to-1)/64
+	before := s[first] & (1<<(from%64) - 1)
+	after := s[last] &^ (^uint64(0) >> (63 - (to-1)%64))
+	clear(s[first : last+1])
+	s[first] |= before
+	s[last] |= after
 }
 
 // Keep removes all rows outside some runs.
