@@ -12,8 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/parquet"
 )
 
-// withWrongFirstRow returns the numbers 0 to 59 in three pages, as columns x and y. The offset index of x lets the second
-// page begin with row 21 instead of 20, which contradicts only the pages themselves.
+// withWrongFirstRow returns the numbers 0 to 59 in three pages, as columns x and y. The offset index of x lets the
+// second page begin with row 21 instead of 20, which contradicts only the pages themselves.
 func withWrongFirstRow(t *testing.T) *bytes.Reader {
 	var rows []string
 	for i := range 60 {

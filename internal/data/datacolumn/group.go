@@ -71,7 +71,7 @@ func (g *Group) Load(columns []int, rows []int64) (n int, err error) {
 	return n, nil
 }
 
-// LoadCodes is like Load, for a caller that needs only [Dictionary.CodesOf]. So the size of their values doesn't matter.
+// LoadCodes is like Load, for a caller that needs only [Dictionary.CodesOf]. So large values don't limit it.
 func (g *Group) LoadCodes(columns []int, rows []int64) (n int, err error) {
 	var rowBytes int64
 	leaves := 0

@@ -18,8 +18,8 @@ import (
 // rowsPerCombination is the least number of rows that pay for making a combination of several values.
 const rowsPerCombination = 4
 
-// A table has the combinations for which a condition is TRUE in a row group. A combination has a code, too: the codes of
-// the columns are its digits, and that of the last column is the lowest.
+// A table has the combinations for which a condition is TRUE in a row group. A combination has a code, too: the codes
+// of the columns are its digits, and that of the last column is the lowest.
 type table struct {
 	status tableStatus
 	// dictionaries is parallel to the columns of the condition. It has nil for a partition column, which has one value.
@@ -61,7 +61,7 @@ func (s *Sieve) judge(st *stage, rows float64) error {
 		if err := s.ctx.Err(); err != nil {
 			return err
 		}
-		// A value that can't be read or evaluated is only an error if a row has it, which evaluating the rows finds out.
+		// A value that can't be read or evaluated is only an error if a row has it. Evaluating the rows tells.
 		err := leaf.Guard(func() error { return s.judgeFrom(st, first) })
 		if err != nil || bitset.Any(st.outcome.Undecided) {
 			return nil

@@ -12,7 +12,7 @@ import (
 const (
 	// maxJoinedBytes limits the texts of all lanes. Longer ones are searched as fast one by one.
 	maxJoinedBytes = 256 * width
-	// maxInfixBytes is how much of an infix is compared. Each byte takes a pass, and more would exclude few further lanes.
+	// maxInfixBytes is how much of an infix is compared. Each byte takes a pass, and more would exclude few lanes.
 	maxInfixBytes = 8
 )
 

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// markInfix sets the bits of the positions in a text at which an infix begins. The infix isn't empty, and the bitmap is.
+// markInfix sets the bits of the positions in a text at which an infix begins. The infix isn't empty, and the
+// bitmap is.
 func markInfix(starts []uint64, text, infix string) {
 	words := (len(text) - len(infix) + 1) / 64
 	if words <= 0 || !cpu.X86.HasAVX2 {

@@ -15,8 +15,8 @@ import (
 // end.
 const shortBytes = 64
 
-// copyShort copies at least length bytes. The compiler would call memmove for a single assignment of that size, and pass
-// the values of a tuple through the stack.
+// copyShort copies at least length bytes. The compiler would call memmove for a single assignment of that size, and
+// pass the values of a tuple through the stack.
 func copyShort(to, from *[shortBytes]byte, length int) {
 	*(*[16]byte)(to[:]) = [16]byte(from[:])
 	*(*[16]byte)(to[16:]) = [16]byte(from[16:])

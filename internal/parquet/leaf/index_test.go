@@ -218,7 +218,8 @@ func TestLocatedColumnsSkipToTheSameValues(t *testing.T) {
 			t.Fatalf("row %d: %v", row, err)
 		}
 		var e Entries
-		if err := c.Read(&e, Selection{Entries: 1}); err != nil || e.Len != 1 || (e.Values() == 1) != (values[row] != nil) ||
+		err := c.Read(&e, Selection{Entries: 1})
+		if err != nil || e.Len != 1 || (e.Values() == 1) != (values[row] != nil) ||
 			e.Values() == 1 && e.Bits(0) != *values[row] {
 			t.Fatalf("row %d: %d entries, %v", row, e.Len, err)
 		}

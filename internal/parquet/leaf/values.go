@@ -93,8 +93,8 @@ func (c *Column) readIndexed(e *Entries, n int, wanted places) error {
 	return c.appendIndexed(e, indexes)
 }
 
-// repeatIndexed appends copies of one value of a fixed width, if the next n indexes are all the same. It reports whether
-// they are.
+// repeatIndexed appends copies of one value of a fixed width, if the next n indexes are all the same. It reports
+// whether they are.
 func (c *Column) repeatIndexed(e *Entries, n, copies int) (bool, error) {
 	after := c.indexes
 	same, index, err := after.repeats(n)

@@ -46,7 +46,8 @@ func TestEachQueryHasOneEvent(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := t.Context()
 			w := newWatchedTable(t, deltaskip.Definition{}, nil)
-			want := conflict.Queried{Operation: "scan", Rows: tt.rows, Files: tt.files, Bytes: readAll(t, w.other, tt.q)}
+			size := readAll(t, w.other, tt.q)
+			want := conflict.Queried{Operation: "scan", Rows: tt.rows, Files: tt.files, Bytes: size}
 			readAll(t, w.Table, tt.q)
 			w.expect(want)
 			w.succeeds(exhaust(w.Scan(ctx, tt.q)))
@@ -211,7 +212,7 @@ func TestEachLookupOfACrowdHasOneEvent(t *testing.T) {
 			}
 		}
 		if len(events) != lookup.Crowd+later || shared != later {
-			t.Errorf("%d events, of which %d are shared; want %d and %d", len(events), shared, lookup.Crowd+later, later)
+			t.Errorf("%d events, %d of them shared; want %d and %d", len(events), shared, lookup.Crowd+later, later)
 		}
 	})
 }
