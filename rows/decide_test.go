@@ -17,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/testing/arrowtest"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -122,6 +123,18 @@ func TestASearchFailsOnlyForLiveRows(t *testing.T) {
 		if got, err := selected(t, m, &File{Data: data}); err != nil || !slices.Equal(got, []int64{98, 198, 298}) {
 			t.Errorf("dictionary %t, with an array: got %v, %v", dictionary, got, err)
 		}
+	}
+}
+
+// A condition is evaluated for the values of a dictionary, and one of them fails. Its rows must not just be dropped.
+func TestAnErrorForAValueOfADictionaryIsRaisedInItsRow(t *testing.T) {
+	table, data := numbered(t, 1000, true)
+	m := matcher(t, table, Options{}, "100 DIV (j - 7) = 100")
+	if got, err := hits(t, m, &File{Data: data}); got != "" || err == nil || !strings.Contains(err.Error(), "row 7: ") {
+		t.Errorf("hits %q, %v", got, err)
+	}
+	if got, err := selected(t, m, &File{Data: data}); predicate.ErrorClass(err) != "DIVIDE_BY_ZERO" {
+		t.Errorf("rows %v, %v", got, err)
 	}
 }
 

@@ -175,8 +175,14 @@ func TestBoundsDecideOnlyWhatHoldsForAllTheirValues(t *testing.T) {
 		"length(s) + 1 = 2": "y.yy..",
 	} {
 		f := filter.New(compile(t, table, sql))
-		if got := describe(t, f, new(filter.Outcome), sixRows(t, table, false), allRows); got != want {
-			t.Errorf("%s: got %s, want %s", sql, got, want)
+		rows := sixRows(t, table, false)
+		for _, place := range []string{"last", "first"} {
+			if got := describe(t, f, new(filter.Outcome), rows, allRows); got != want {
+				t.Errorf("%s, with p as the %s column: got %s, want %s", sql, place, got, want)
+			}
+			slices.Reverse(rows.Columns)
+			slices.Reverse(rows.Arrays)
+			slices.Reverse(rows.Upper)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package leaf
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -53,6 +54,27 @@ func TestPagesReturnToTheDictionary(t *testing.T) {
 				if err := c.Read(&e, Selection{Entries: 1}); err != nil || string(e.Bytes(0)) != value(letter) {
 					t.Errorf("type %d, pages %s: entry %d is wrong: %v", node.Physical, order, i, err)
 				}
+			}
+			e.Release()
+			c.Close()
+		}
+	}
+}
+
+// The buffer of a dictionary is padded, so an index just behind it would give a value that nobody has written.
+func TestAnIndexBehindTheDictionaryIsRefused(t *testing.T) {
+	const bitWidth, runOfOne, packedEight, index = 1, 1 << 1, 1<<1 | 1, 1
+	for _, header := range []byte{runOfOne, packedEight} {
+		data := slices.Concat(
+			compressedPage(DictionaryPage, EncodingPlain, binary.LittleEndian.AppendUint64(nil, 7)),
+			compressedPage(DataPage, EncodingRLEDictionary, []byte{bitWidth, header, index}))
+		f := &File{r: bytes.NewReader(data), lim: Limits{}.withDefaults()}
+		chunk := Chunk{Node: &Node{Physical: Int64}, Entries: 1, Bytes: int64(len(data)), codec: CodecSnappy}
+		for _, form := range []Form{Values, Views, Codes} {
+			c := f.Column(chunk, form, arrowtest.Allocator(t))
+			var e Entries
+			if err := c.Read(&e, Selection{Entries: 1}); !errors.Is(err, ErrCorrupt) {
+				t.Errorf("header %d, form %d: got %v, want %v", header, form, err, ErrCorrupt)
 			}
 			e.Release()
 			c.Close()

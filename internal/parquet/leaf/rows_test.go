@@ -2,6 +2,7 @@ package leaf
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -170,5 +171,20 @@ func TestRowsWithoutAnIndexAreCountedOnce(t *testing.T) {
 		}
 		pages := data[chunk.Offset+chunk.dictionary : chunk.Offset+chunk.Bytes]
 		clear(pages[len(pages)/4 : len(pages)/2])
+	}
+}
+
+// Otherwise the caller would take the value of row 6 for that of row 5.
+func TestARowThatHasBeenPassedIsRefused(t *testing.T) {
+	f, chunks := firstChunks(t, writeIndexed(t, slices.Repeat([]*int64{new(int64(1))}, 10)))
+	c := f.Column(chunks[0], Values, arrowtest.Allocator(t))
+	defer c.Close()
+	var e Entries
+	defer e.Release()
+	if err := c.Read(&e, Selection{Rows: []int64{5}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Read(&e, Selection{Rows: []int64{5, 6}}); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("got %d entries and %v, want %v", e.Len, err, ErrCorrupt)
 	}
 }
