@@ -167,3 +167,20 @@ func TestAdviceForIndentedJSON(t *testing.T) {
 	s := newSandbox(t, map[string]string{"a.json": "{\n  \"id\": 1\n}\n"})
 	s.run("append t a.json --create", exitError, "jq -c .")
 }
+
+// A new table gets its types from all rows, although the first block suggests others.
+func TestLateValuesDecideTheTypes(t *testing.T) {
+	const rows = 9000 // more than a block has
+	csv := "id,v\n" + strings.Repeat("1,2\n", rows)
+	s := newSandbox(t, map[string]string{
+		"same.csv": csv, "wider.csv": csv + "1,2.0\n", "bad.csv": csv + "1,NA\n",
+		"key.jsonl": strings.Repeat(`{"id":1}`+"\n", rows) + `{"id":1.0,"new":true}` + "\n",
+	})
+	s.run("append a same.csv --create", exitDone, "id bigint, v bigint", "appended 9000 rows")
+	s.run("append b wider.csv --create", exitDone, "id bigint, v double", "appended 9001 rows")
+	s.run("append c key.jsonl --create", exitDone, "id double, new boolean", "appended 9001 rows")
+	s.run("append d bad.csv --create", exitError, "the type of column v is unclear")
+	if _, err := os.Stat("d"); err == nil {
+		t.Error("the failed load has left a directory")
+	}
+}

@@ -46,6 +46,7 @@ type cutter struct {
 	in    io.Reader // the rest; nil if there is none
 	lines int       // before the text
 	rows  int       // most records in a block
+	once  bool      // inBlocks stops after the first block
 	// measure finds up to most complete records at the start of a text. It returns their bytes and their lines.
 	measure func(text string, most int) (records, bytes, lines int)
 
@@ -148,7 +149,7 @@ func (r reading) inBlocks(c *cutter, parse func(*block) part, emit func(arrow.Re
 					b.share = int64(min(len(b.text), aheadBytes))
 					err = ahead.Acquire(ctx, b.share)
 				}
-				if last := err != nil || b.err != nil; !yield(b, err) || last {
+				if last := err != nil || b.err != nil || c.once; !yield(b, err) || last {
 					return
 				}
 			}

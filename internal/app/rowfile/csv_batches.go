@@ -43,7 +43,9 @@ func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error)
 			if err != nil || more {
 				return err
 			}
-			return d.addTotals(rows, from)
+			err := d.addTotals(rows, from)
+			d.o.trial.markVerified(d, from)
+			return err
 		}
 		return p
 	}
@@ -102,6 +104,9 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	if b.Writer, err = rowbuild.NewWriter(arrow.NewSchema(fields, nil), o); err != nil {
 		return nil, err
 	}
+	if d.o.trial.verifies() {
+		return b, d.o.trial.restrictCSV(d, b)
+	}
 	return b, nil
 }
 
@@ -120,6 +125,9 @@ func (d *csvDecoder) takesPlain(t arrow.DataType) bool {
 
 // addRows adds rows until the text ends or the builder is full. It reports whether the builder is full.
 func (d *csvDecoder) addRows(b *csvBuilder) (full bool, err error) {
+	if d.o.trial.verifies() && !d.isUTF8 { // inference may reject a field that is NULL here
+		return false, errUnverified
+	}
 	allText := !slices.ContainsFunc(b.columns, func(c *csvColumn) bool { return !c.isText })
 	for {
 		if more, err := d.nextRow(allText); !more {

@@ -10,7 +10,8 @@
 // A block from a pipe also ends after a second (impatient.go), so rows and errors don't wait for a slow writer.
 //
 // A new table is created only after its rows were checked. The batches of that pass are saved for the pass that writes
-// them (saved.go).
+// them (saved.go). For a single file, the types are first inferred from one block, and that pass verifies them
+// (trial.go). Only if it fails are they inferred from all rows (trial_resume.go).
 //
 // A JSON array becomes JSON lines as it is read (json_array.go).
 //
@@ -29,4 +30,5 @@
 //  5. Memory depends on the size of a batch, and not on the size of the input.
 //  6. Rows, types, notes and errors don't depend on where blocks end, or on the number of goroutines. Rows and
 //     errors don't depend on which batches are saved.
+//  7. Rows, types, notes and errors don't depend on whether a trial is made, or succeeds.
 package rowfile

@@ -124,6 +124,9 @@ func (in *input) read(ctx context.Context, keep bool, use func(decoder) error) e
 	mem := &recycle.Allocator{Allocator: in.o.Allocator, MaxFreeBytes: batchBytes, Clear: format == Parquet}
 	defer mem.Close()
 	o.Allocator = mem
+	if in.spool != nil { // a trial reads further ahead than inference, and an error must not wait for a slow pipe
+		o.trial = nil
+	}
 	if format == Parquet {
 		return use(&parquetDecoder{ctx, c.whole, &o})
 	}

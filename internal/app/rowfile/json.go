@@ -113,13 +113,18 @@ func (o *Options) newJSONBuilder(
 // decodeWatching is like decode. Its goroutines report keys to watch, which may be nil.
 func (d *jsonDecoder) decodeWatching(s *arrow.Schema, watch func([]byte), emit func(arrow.RecordBatch) error) error {
 	o := d.o.records()
-	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described
+	verifies := d.o.trial.verifies()
+	o.IgnoreUnknown = d.o.IgnoreExtra || d.o.described && !verifies
 	newBuilder := func() (*records.JSONBuilder, error) {
 		b, err := d.o.newJSONBuilder(s, o, d.source.Folders)
-		if err == nil {
-			b.Rows().WatchKeys(watch)
+		if err != nil {
+			return nil, err
 		}
-		return b, err
+		b.Rows().WatchKeys(watch)
+		if verifies {
+			d.o.trial.restrictJSON(b.Rows())
+		}
+		return b, nil
 	}
 	first, err := newBuilder()
 	if err != nil {
@@ -221,7 +226,13 @@ func (d *jsonDecoder) describe(c *columns) error {
 	var keys []string
 	b.Rows().WatchKeys(func(key []byte) { keys = append(keys, string(key)) })
 	sizes := &sizeWatcher{rows: b.Rows(), columns: c, last: b.Rows().Discarded}
-	if err := b.Infer(io.TeeReader(d.in, sizes)); err != nil {
+	lines := d.in
+	if d.o.trial != nil {
+		first := d.cutter().next()
+		d.o.trial.sample(first)
+		lines = strings.NewReader(first.text)
+	}
+	if err := b.Infer(io.TeeReader(lines, sizes)); err != nil {
 		adviseVariant(err, c.known)
 		return cmp.Or(sizes.err, d.explain(err))
 	}

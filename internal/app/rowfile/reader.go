@@ -47,7 +47,9 @@ type Options struct {
 	Note      func(string)     // is called with what the user should know about a source; nil means never
 
 	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
-	described bool
+	described   bool
+	trial       *trial // nil outside the first attempt of [Reader.TryOnePass]
+	failedTrial *trial // nil before the second attempt
 	// Tests set these, to cut text in other ways. 0 means the default.
 	blockRows, readBytes, workers int
 	savedBytes                    int64 // tests set it in place of maxSavedBytes
@@ -125,11 +127,20 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 				"column with --schema, or add --no-header for CSV without a header", in.Name, errNoColumns, c.names[0])
 		}
 	}
+	if r.o.failedTrial.missesSkipped(c) {
+		r.o.failedTrial = nil
+		return r.Columns(ctx, known)
+	}
 	c.addFolders(r.inputs)
 	r.o.described = true
 	s, unclear := c.schema()
 	if unclear != nil && !r.o.IgnoreExtra { // otherwise the caller will most likely skip these columns
 		return nil, unclear
+	}
+	if r.o.trial.verifies() {
+		if err := r.o.trial.presume(c, s); err != nil {
+			return nil, err
+		}
 	}
 	r.unclear = unclear
 	return s, nil

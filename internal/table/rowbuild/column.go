@@ -27,6 +27,7 @@ type Column struct {
 	IsFlag      bool        // a boolean takes all that [Truth] reads, also as a number
 	open        bool        // the type is inferred and no batch has it yet, so it may still change
 	inferred    bool        // the values have decided the type, so no value is converted to it
+	presumed    bool        // see Presume; implies inferred
 	lostInteger int64       // an integer that was dropped while the type was open, and that a double would change; or 0
 	key         []byte      // the text before the last value of the field in JSON, such as `"name": `; may be empty
 

@@ -159,8 +159,20 @@ func (c *Column) rememberIntegers() {
 // SafeDigits is the number of decimal digits that a double always keeps.
 const SafeDigits = 15
 
-// checkInferred refuses the value at i if the inferred type of its column would change it.
+// Presume marks a column that is not nested, and whose type was inferred from only some rows. The column then refuses
+// each JSON value that inference would refuse, or would choose another type for. [Writer.PutPlain] leaves its long
+// numbers to the caller.
+func (c *Column) Presume() {
+	c.inferred = true
+	c.presumed = true
+}
+
+// checkInferred refuses the value at i if the inferred type of its column would change it, or if it would change a
+// presumed type.
 func (c *Column) checkInferred(s []byte, i int) *Fault {
+	if c.presumed && c.Type.Kind == schema.Long && jsonscan.At(s, i) != 'n' && numberType(s, i).Kind != schema.Long {
+		return Faultf("the value is not a bigint")
+	}
 	isString := jsonscan.At(s, i) == '"'
 	isDouble := c.Type.Kind == schema.Double
 	if !isDouble && !(isString && (IsNumber(c.Type.Kind) || c.Type.Kind == schema.Boolean)) {

@@ -3,6 +3,7 @@ package rowbuild
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -95,10 +96,14 @@ func (w *Writer) PutPlain(k int, fields *Fields, keepSpaces bool) int {
 
 // readPlain fills dst with the plain values of the fields from first on, and returns how many it has found.
 func (c *Column) readPlain(dst []int64, fields *Fields, first int, read plainReader) int {
+	longest := math.MaxInt
+	if c.presumed && IsNumber(c.Type.Kind) { // inference may choose another type for a longer number
+		longest = SafeDigits
+	}
 	for n := range dst {
 		from, to := fields.Unquoted(first + n)
 		v, end := read(c, fields.Text, from)
-		if end != to {
+		if end != to || to-from > longest {
 			return n
 		}
 		dst[n] = v

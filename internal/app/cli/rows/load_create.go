@@ -25,7 +25,28 @@ import (
 
 // prepare does what append and overwrite do before they write. where is what new rows must match, or nil. A table is
 // created only after all rows have been checked.
-func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate.Expr, error)) error {
+func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate.Expr, error)) (err error) {
+	known := l.columns
+	check := func() error {
+		l.columns = known
+		return l.checkInput(ctx, where)
+	}
+	if l.table == nil && where == nil { // parsing a predicate may print notes that depend on the types
+		err = l.input.TryOnePass(check)
+	} else {
+		err = check()
+	}
+	if err == nil {
+		err = l.createIfAbsent(ctx, l.columns)
+	}
+	if !l.out.Created { // another program's table may have defaults, so it must learn which keys the lines lack
+		l.input.DropSavedBatches()
+	}
+	return err
+}
+
+// checkInput finds the columns that the table may get. For a new table or a dry run, it also checks all rows.
+func (l *load) checkInput(ctx context.Context, where func(*schema.Table) (predicate.Expr, error)) error {
 	if l.table == nil || l.addColumns {
 		if err := l.findColumns(ctx); err != nil {
 			return err
@@ -40,7 +61,7 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 	if !l.DryRun {
 		l.input.SaveBatches()
 	}
-	err := l.checkAndCreate(ctx, l.columns, func(rules *datafile.Table, table *schema.Table) (err error) {
+	return l.checkPlanned(l.columns, func(rules *datafile.Table, table *schema.Table) (err error) {
 		if where != nil {
 			e, err := where(table)
 			if err == nil {
@@ -61,10 +82,6 @@ func (l *load) prepare(ctx context.Context, where func(*schema.Table) (predicate
 		l.out.RowsInserted = l.input.Count()
 		return nil
 	})
-	if !l.out.Created { // another program's table may have defaults, so it must learn which keys the lines lack
-		l.input.DropSavedBatches()
-	}
-	return err
 }
 
 func conforms(rules *datafile.Table, batch arrow.RecordBatch) error {
@@ -75,11 +92,9 @@ func conforms(rules *datafile.Table, batch arrow.RecordBatch) error {
 	return err
 }
 
-// checkAndCreate calls check with the table as it would be with the given columns. Then it creates the table, unless it
-// exists or this is a dry run.
-func (l *load) checkAndCreate(
-	ctx context.Context, columns *arrow.Schema, check func(*datafile.Table, *schema.Table) error,
-) (err error) {
+// checkPlanned calls check with the table as it would be with the given columns. If a new table passes, the answer gets
+// its columns.
+func (l *load) checkPlanned(columns *arrow.Schema, check func(*datafile.Table, *schema.Table) error) (err error) {
 	var p *action.Protocol
 	var m *action.Metadata
 	var changes []action.Action
@@ -125,10 +140,15 @@ func (l *load) checkAndCreate(
 		l.out.Columns = append(l.out.Columns, schema.QuoteName(f.Name)+" "+f.Type.String())
 	}
 	l.out.Created = true
-	if l.DryRun {
+	return nil
+}
+
+// createIfAbsent creates the table that has passed checkPlanned, unless it exists or this is a dry run.
+func (l *load) createIfAbsent(ctx context.Context, columns *arrow.Schema) error {
+	if l.table != nil || l.DryRun {
 		return nil
 	}
-	return l.createTable(ctx, columns)
+	return l.createTable(ctx, l.newColumns(columns))
 }
 
 // newColumns returns the columns of a new table. If --schema has all of them, it also decides their order.

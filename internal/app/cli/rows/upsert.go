@@ -240,7 +240,7 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		onlyOrders := l.table != nil && strings.EqualFold(field.Name, f.o.OrderBy) // it is never added
 		return onlyOrders || strings.EqualFold(field.Name, f.o.Deleted)
 	}), nil)
-	return l.checkAndCreate(ctx, columns, func(*datafile.Table, *schema.Table) error {
+	err := l.checkPlanned(columns, func(*datafile.Table, *schema.Table) error {
 		if batch.NumRows() == 0 {
 			return nil
 		}
@@ -256,6 +256,10 @@ func (f *upsertFlags) checkAndCreate(ctx context.Context, l *load, batch arrow.R
 		}
 		return f.explain(l, batch, err)
 	})
+	if err != nil {
+		return err
+	}
+	return l.createIfAbsent(ctx, columns)
 }
 
 // columnNamed returns a column of a batch, or nil.
