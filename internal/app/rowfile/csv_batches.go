@@ -43,9 +43,7 @@ func (d *csvDecoder) decode(s *arrow.Schema, emit func(arrow.RecordBatch) error)
 			if err != nil || more {
 				return err
 			}
-			err := d.addTotals(rows, from)
-			d.o.trial.markVerified(d, from)
-			return err
+			return d.addTotals(rows, from)
 		}
 		return p
 	}

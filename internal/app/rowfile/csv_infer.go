@@ -232,9 +232,6 @@ func (d *csvDecoder) describe(c *columns) error {
 		trial.delimiter = d.delimiter
 	}
 	return d.inBlocks(blocks, func(b *block) part {
-		if d.o.failedTrial.skips(b) {
-			return part{settle: func() error { return nil }}
-		}
 		own := make([]*guess, len(guesses))
 		for i, g := range guesses {
 			if g != nil {
@@ -423,9 +420,6 @@ func (g *guess) only(allowed ...kind) bool {
 	return n == g.values
 }
 
-// textsAreFew reports whether fewer than half of the values are free text.
-func (g *guess) textsAreFew() bool { return 2*g.counts[freeText] < g.values }
-
 // decide returns a type that fits all values. It fails for a column that would be text only because its numbers or
 // dates need an option.
 func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
@@ -474,7 +468,7 @@ func (g *guess) decide(name string, o *Options) (arrow.DataType, *unclearType) {
 	case g.counts[longFraction] > 0 && g.only(integer, bigInteger, fraction, longFraction):
 		o.Note(fmt.Sprintf("Column %s is a string, because %s, which a double would round. "+
 			"For numbers, give a decimal type or double with --schema.", name, g.examples[longFraction]))
-	case g.textsAreFew() && g.counts[freeText] > 0:
+	case 2*g.counts[freeText] < g.values && g.counts[freeText] > 0:
 		o.Note(fmt.Sprintf("Column %s is a string, because %s.", name, g.examples[freeText]))
 	}
 	return arrow.BinaryTypes.String, nil

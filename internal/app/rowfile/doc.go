@@ -11,7 +11,7 @@
 //
 // A new table is created only after its rows were checked. The batches of that pass are saved for the pass that writes
 // them (saved.go). For a single file, the types are first inferred from one block, and that pass verifies them
-// (trial.go). Only if it fails are they inferred from all rows (trial_resume.go).
+// (trial.go). Only if it fails are they inferred from all rows.
 //
 // A JSON array becomes JSON lines as it is read (json_array.go).
 //

@@ -47,9 +47,8 @@ type Options struct {
 	Note      func(string)     // is called with what the user should know about a source; nil means never
 
 	// described is set once Columns has seen all JSON keys. Its result only lacks fields that are always null.
-	described   bool
-	trial       *trial // nil outside the first attempt of [Reader.TryOnePass]
-	failedTrial *trial // nil before the second attempt
+	described bool
+	trial     *trial // nil outside the first attempt of [Reader.TryOnePass]
 	// Tests set these, to cut text in other ways. 0 means the default.
 	blockRows, readBytes, workers int
 	savedBytes                    int64 // tests set it in place of maxSavedBytes
@@ -126,10 +125,6 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 			r.unrelated = fmt.Errorf("%s: %w, and begins with the column %.60q: if it is the right input, name a new "+
 				"column with --schema, or add --no-header for CSV without a header", in.Name, errNoColumns, c.names[0])
 		}
-	}
-	if r.o.failedTrial.missesSkipped(c) {
-		r.o.failedTrial = nil
-		return r.Columns(ctx, known)
 	}
 	c.addFolders(r.inputs)
 	r.o.described = true

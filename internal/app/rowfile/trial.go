@@ -28,8 +28,6 @@ type trial struct {
 	// The known columns affect how a header of CSV is read, and the two passes know different columns.
 	header    []string
 	delimiter byte
-
-	verified map[blockID]bool // see trial_resume.go
 }
 
 // errUnverified ends a trial. Users never see it.
@@ -43,14 +41,13 @@ func (r *Reader) TryOnePass(check func() error) error {
 		return check()
 	}
 	ordinary := r.o
-	t := &trial{presumed: map[string]bool{}, verified: map[blockID]bool{}}
+	t := &trial{presumed: map[string]bool{}}
 	var notes []string
 	r.o.trial = t
 	r.o.Note = func(note string) { notes = append(notes, note) }
 	err := check()
 	if err != nil && t.sampled { // inference may have another error, or types that fit
 		r.o = ordinary
-		r.o.failedTrial = t
 		r.unrelated = nil
 		r.DropSavedBatches()
 		return check()

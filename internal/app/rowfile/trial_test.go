@@ -220,7 +220,7 @@ func TestTrialReadsUsualTextOnce(t *testing.T) {
 }
 
 // Invariant 7. The blocks between the sample and the failure decide these outcomes.
-func TestVerifiedBlocksStillCount(t *testing.T) {
+func TestAllBlocksCountAfterAFailedTrial(t *testing.T) {
 	for _, text := range []string{
 		"a,b\n1,1\n2,1\n3,1\nx,1\n",
 		"a,b\n2026-01-01,1\n2026-01-02,1\n2999/12/30,1\n2999/12/31,1\n",
