@@ -18,6 +18,7 @@ import (
 //   - In CSV, inference ignores the values of a column after enoughText texts. The sample must have that many in each
 //     column of strings. Any other column takes only the plainKinds of its type. More values of these kinds don't
 //     change what [guess.decide] returns, because the sample already has the kind that excludes the narrower types.
+//     They raise no doubt for settleDoubts either: they only make unusual dates rarer.
 //   - In JSON, inference and conversion run the same parser. With flat columns, three things change its schema: a new
 //     key, a number that widens a bigint, and the first value of a column. Rows rejects the first two. A column without
 //     values is a string, and takes only values that also make it a string.
