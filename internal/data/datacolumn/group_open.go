@@ -136,7 +136,7 @@ func (c *groupColumn) add(r *leafReader, rows int64) {
 	c.storedBytes += float64(r.chunk.UnpackedBytes()) / float64(max(rows, 1))
 }
 
-// plannedChunk returns the chunk of a leaf in row group g. The leaf is at position i among those that are read.
+// plannedChunk returns the chunk of a leaf in row group g. i is the position of the leaf's reader.
 func (f *File) plannedChunk(g, i int, l *leafColumn, planned []*leaf.Chunk) (leaf.Chunk, error) {
 	if i < len(planned) && planned[i].Node == l.node {
 		return *planned[i], nil

@@ -1,4 +1,4 @@
-// Package lazy compiles regular expressions when they are first used. A process needs few of those that it links, and
+// Package lazy compiles regular expressions when they are first used. A process needs few of its patterns, and
 // compiling them all would take a quarter of a short command's time.
 package lazy
 
