@@ -32,6 +32,8 @@ type RestoreOptions struct {
 	// IfNewest restores only if this is still the table's newest version, such as Replaced of a dry run. Otherwise the
 	// error matches [ErrConflict]. nil means that commits during the call are undone, too.
 	IfNewest *int64
+	// Actions are committed together with the restore, such as a [Txn] that makes it happen once.
+	Actions []Action
 	// UserMetadata is a text for the table's history, as in [ChangeOptions].
 	UserMetadata string
 }
@@ -77,16 +79,21 @@ func (t *Table) Restore(ctx context.Context, o RestoreOptions) (_ RestoreResult,
 	}
 	defer then.Close()
 	r := &restoration{t: t, o: o, then: then, found: map[action.Key]bool{}}
-	var outdated error
+	var refusal error
 	err = t.onNewest(ctx, func(ctx context.Context, txn *Transaction) error {
 		if o.IfNewest != nil && *o.IfNewest != txn.ReadVersion {
-			outdated = fmt.Errorf("not restored: %w: the newest version is %d, not %d",
+			refusal = fmt.Errorf("not restored: %w: the newest version is %d, not %d",
 				ErrConflict, txn.ReadVersion, *o.IfNewest)
 			return nil
 		}
-		return r.attempt(ctx, txn)
+		err := r.attempt(ctx, txn)
+		if errors.Is(err, conflict.ConcurrentTransaction) { // the batches of the table refuse every attempt
+			refusal = err
+			return nil
+		}
+		return err
 	})
-	if err = errors.Join(err, outdated); err != nil {
+	if err = errors.Join(err, refusal); err != nil {
 		return RestoreResult{}, err
 	}
 	return r.result, nil
@@ -125,6 +132,7 @@ func (r *restoration) attempt(ctx context.Context, txn *Transaction) error {
 	if err != nil {
 		return fmt.Errorf("restoring version %d: %w", r.then.Version, err)
 	}
+	txn.Actions = append(txn.Actions, r.o.Actions...)
 	if len(txn.Actions) == 0 {
 		return nil
 	}

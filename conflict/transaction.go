@@ -52,6 +52,7 @@ type Transaction struct {
 	// without such a selection.
 	confirmed   map[string]bool
 	yieldsFiles bool // see [Transaction.YieldFiles]
+	noRebase    bool // see [Transaction.ForbidRebase]
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] or [Checker] reads them from the log, and an [Engine] returns an error
@@ -128,6 +129,13 @@ func (t *Transaction) ExpectConfirmation(number int64) { t.confirmation = number
 // DoubtVersion declares that the transaction's version may lack acknowledged commits. An open table calls it for the
 // transactions that it gives to the program without a poll of the log. Programs don't call it.
 func (t *Transaction) DoubtVersion() { t.mayBeOld = true }
+
+// ForbidRebase lets a [Committer] commit the transaction only as the version after the one that it read. An open table
+// calls it. Programs don't call it.
+func (t *Transaction) ForbidRebase() {
+	t.noRebase = true
+	t.OwnVersion = true
+}
 
 // A RowFinder returns the first row of a data file that a transaction would have read, among the rows for which wanted
 // returns true. It ignores the file's deletion vector. The add action may have no more than a path and partition

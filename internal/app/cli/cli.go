@@ -66,6 +66,10 @@ func execute(ctx context.Context, a *base.App, args []string) int {
 		return int(child)
 	case errors.Is(err, base.ErrConflict):
 		return exitConflict
+	case base.IsOtherVersion(err):
+		fmt.Fprintf(stderr, "deltaskip: %s; because of --if-version, %s: read the table again\n",
+			base.OneLine(err), base.Unchanged)
+		return exitConflict
 	case ctx.Err() != nil && !errors.Is(err, conflict.ErrOutcomeUnknown): // that error says what to look for
 		fmt.Fprintf(stderr, "deltaskip: interrupted: %s\n", a.ChangesSoFar())
 		return exitError

@@ -43,7 +43,16 @@ func (s *State) Known() Version {
 func (s *State) Env() predicate.Env { return predicate.Env{Zone: s.o.Zone, Now: s.Now()} }
 
 // Begin implements [Versions].
-func (s *State) Begin(ctx context.Context) (*conflict.Transaction, error) { return s.group.Begin(ctx) }
+func (s *State) Begin(ctx context.Context) (*conflict.Transaction, error) {
+	txn, err := s.group.Begin(ctx)
+	if err == nil {
+		err = s.checkRequired(txn.ReadVersion)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return txn, nil
+}
 
 // BeginOwn is Begin for a transaction that the program is going to commit itself.
 func (s *State) BeginOwn(ctx context.Context) (*conflict.Transaction, error) {

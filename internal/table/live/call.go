@@ -64,7 +64,7 @@ func isNoAnswer(ctx context.Context, err error) bool {
 	}
 	return errors.Is(err, conflict.ErrOutcomeUnknown) || errors.Is(err, conflict.ErrRetriesExhausted) ||
 		errors.Is(err, conflict.ErrFilesGone) || errors.Is(err, conflict.ErrClosed) ||
-		ctx.Err() != nil && errors.Is(err, ctx.Err())
+		errors.As(err, new(*VersionError)) || ctx.Err() != nil && errors.Is(err, ctx.Err())
 }
 
 // WithCause returns the error of a group for one of its callers. If the outcome is unknown because callers have left,

@@ -45,6 +45,7 @@ type State struct {
 	Lookups lookup.Queue // used by package scan
 
 	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
+	required atomic.Pointer[int64] // see [State.RequireVersion]; nil if any version will do
 
 	memory       *budget.Table
 	files        *fileindex.Index
@@ -193,8 +194,12 @@ func (s *State) Commit(ctx context.Context, txn *conflict.Transaction) (conflict
 	if err := s.testStore(ctx); err != nil {
 		return conflict.Committed{}, err
 	}
+	var committed conflict.Committed
 	s.Pending.Begin(txn)
-	committed, err := s.group.Commit(ctx, txn)
+	err := s.commitRequired(txn, func() (err error) {
+		committed, err = s.group.Commit(ctx, txn)
+		return err
+	})
 	s.Pending.End(txn, err)
 	if err == nil && !committed.Shared { // otherwise the collector does that work
 		s.background.after(committed.Version)

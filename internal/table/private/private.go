@@ -15,6 +15,8 @@ type Methods struct {
 	Change      func(context.Context, change.Work, change.Options) (change.Result, error)
 	OnNewest    func(ctx context.Context, attempt func(context.Context, *conflict.Transaction) error) error
 	CommitAgain func(context.Context, *conflict.Transaction, []*action.Add) (conflict.Committed, []*action.Add, error)
+	// RequireVersion is that of the table's state, in package live.
+	RequireVersion func(version int64) error
 }
 
 // A Handle carries the methods of the table that embeds it. It adds nothing to that table's API.

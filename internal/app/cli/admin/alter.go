@@ -204,6 +204,7 @@ doesn't convert exactly, nothing changes.`,
 	cmd.Flags().BoolVar(&t.rewrite, "rewrite", false, "with --change-type: write all rows again, if need be")
 	cmd.Flags().StringVar(&t.using, "using", "", "`SQL` for the value of the changed or new column in existing rows")
 	cmd.Flags().BoolVarP(&t.yes, "yes", "y", false, "don't ask before a column is dropped")
+	a.AddIfVersion(cmd)
 	return cmd
 }
 

@@ -56,6 +56,7 @@ Scripts add --yes. deltaskip log lists the versions.`,
 	w.AddTo(cmd.Flags())
 	at.AddTo(cmd.Flags())
 	cmd.Flags().Lookup("version").Usage = "the `VERSION` to restore"
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 
@@ -74,7 +75,7 @@ func (a *app) restoreOptions(m base.Moment) (o live.RestoreOptions, err error) {
 	case a.Zone == "" && !elsewhere.Time.Equal(at.Time):
 		err = base.Usagef("--timestamp %q depends on the time zone: add --zone NAME, such as --zone UTC", m.Timestamp)
 	}
-	return live.RestoreOptions{Version: at.Version, Time: at.Time}, err
+	return live.RestoreOptions{Version: at.Version, Time: at.Time, Actions: a.Batch()}, err
 }
 
 func (a *app) restore(ctx context.Context, name string, o live.RestoreOptions, w base.Writing) error {
@@ -131,8 +132,9 @@ func (a *app) askAndRestore(ctx context.Context, t *base.Writable, o live.Restor
 			planned.Restored, base.Count(planned.Replaced-planned.Restored, "commit"), planned.Replaced)); err != nil {
 			return planned, err
 		}
-		done, err := t.Restore(ctx, live.RestoreOptions{Version: &planned.Restored, IfNewest: &planned.Replaced})
-		if !errors.Is(err, live.ErrConflict) {
+		confirmed := live.RestoreOptions{Version: &planned.Restored, IfNewest: &planned.Replaced, Actions: o.Actions}
+		done, err := t.Restore(ctx, confirmed)
+		if !errors.Is(err, live.ErrConflict) || errors.Is(err, live.ErrAlreadyCommitted) {
 			return done, err
 		}
 		fmt.Fprintln(a.Stderr, "Nothing was restored yet: another writer has changed the table.")

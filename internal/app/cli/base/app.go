@@ -38,6 +38,7 @@ type App struct {
 	asJSON                          bool
 	Command                         string // name of the subcommand
 	catalog                         catalogFlags
+	repeat                          repeatFlags
 	alsoRead                        []string
 	CacheDir                        string
 	cacheRows                       bool

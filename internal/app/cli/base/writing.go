@@ -189,7 +189,7 @@ func (a *App) OpenReading(ctx context.Context, name string) (*Writable, error) {
 }
 
 // OpenWriting opens a table to change it. The caller closes it. In a dry run nothing is written, so the table may be
-// read-only.
+// read-only. It applies the flags of [App.AddRepeatFlags].
 func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writable, error) {
 	zone, err := a.Location()
 	if err != nil {
@@ -220,5 +220,10 @@ func (a *App) OpenWriting(ctx context.Context, name string, w Writing) (*Writabl
 	if err != nil {
 		return nil, errors.Join(Explain(name, err), store.Close())
 	}
-	return &Writable{Table: table, Name: name, Log: log, Source: source, store: store, figures: figures}, nil
+	t := &Writable{Table: table, Name: name, Log: log, Source: source, store: store, figures: figures}
+	if err := a.checkRepeat(ctx, table); err != nil {
+		t.Close()
+		return nil, t.Explain(err)
+	}
+	return t, nil
 }

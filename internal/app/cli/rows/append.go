@@ -22,6 +22,7 @@ func (a *app) appendCommand() *cobra.Command {
 	f.addTo(cmd)
 	cmd.Flags().BoolVar(&f.DryRun, "dry-run", false, "change nothing, but read and check all rows")
 	acceptYes(cmd)
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 
@@ -35,7 +36,7 @@ func appendRows(ctx context.Context, l *load) error {
 	if err := l.prepare(ctx, nil); err != nil || l.DryRun {
 		return err
 	}
-	o := live.AppendOptions{AddColumns: l.addColumns, UserMetadata: l.userMetadata}
+	o := live.AppendOptions{AddColumns: l.addColumns, UserMetadata: l.userMetadata, Actions: l.Batch()}
 	committed, err := l.table.AppendStream(ctx, o, l.rows(ctx, "written"))
 	if err != nil {
 		return l.explain(err, l.input.Before())

@@ -79,6 +79,7 @@ as the bound of a file: docs/operating.md has all steps.`,
 	flags.BoolVar(&f.hidePredicate, "hide-predicate", false,
 		"leave the predicate out of the commit, where everybody who reads the table's history would see it")
 	addUserMetadata(cmd, &f.userMetadata)
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 
@@ -211,7 +212,8 @@ func (a *app) askAndDelete(
 func (a *app) change(ctx context.Context, t *base.Writable, work change.Work, note string) (change.Result, error) {
 	bar := &base.Steps{App: a.App}
 	defer bar.End()
-	return private.Of(t).Change(ctx, work, change.Options{Progress: bar.Files, UserMetadata: note})
+	o := change.Options{Progress: bar.Files, UserMetadata: note, Actions: a.Batch()}
+	return private.Of(t).Change(ctx, work, o)
 }
 
 func (a *app) runDelete(ctx context.Context, t *base.Writable, work change.Work, note string) (*deleteJSON, error) {

@@ -125,6 +125,7 @@ type source struct {
 	bar   base.Steps
 	bytes int64 // of all files; -1 if there is a pipe
 	read  int64 // in the current pass
+	pipes []string
 }
 
 // megabyte is the unit of a source's progress bar.
@@ -154,6 +155,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 			return nil, base.Usagef("standard input can be read only once: give - only once")
 		case name == "-":
 			from.Name, s.bytes = "standard input", -1
+			s.pipes = append(s.pipes, name)
 		case errors.Is(err, fs.ErrNotExist) && strings.Contains(name, "://"):
 			return nil, fmt.Errorf("%s: a FILE must be local: download it, or pipe it to standard input", name)
 		case err != nil:
@@ -168,6 +170,7 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 			continue
 		case !info.Mode().IsRegular():
 			s.bytes = -1
+			s.pipes = append(s.pipes, name)
 		default:
 			from.Open = func(context.Context) (io.ReadCloser, error) { return os.Open(name) }
 			from.Folders = rowfile.FoldersAbove(filepath.Dir(name))
@@ -179,6 +182,21 @@ func (a *app) openSource(ctx context.Context, files []string, o rowfile.Options)
 	o.Note, o.Progress = a.Note, s.advance
 	s.Reader = rowfile.NewReader(sources, o)
 	return s, nil
+}
+
+// drain reads the pipes of an input that isn't needed. Otherwise their writers would fail, and so would the script.
+func (s *source) drain(ctx context.Context) error {
+	for _, name := range s.pipes {
+		in, _, err := base.OpenInput(ctx, name)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, in)
+		if err = errors.Join(err, in.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // expect adds the size of a file to that of the input, unless that is unknown.

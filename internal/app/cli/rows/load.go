@@ -2,6 +2,7 @@ package rows
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,7 +118,9 @@ func (a *app) runLoad(
 			l.table.Close()
 		}
 	}()
-	if err := l.open(ctx); err != nil {
+	if err := l.open(ctx); errors.Is(err, live.ErrAlreadyCommitted) {
+		return cmp.Or(l.input.drain(ctx), err)
+	} else if err != nil {
 		return err
 	}
 	before := l.protocol()
@@ -184,6 +187,8 @@ func (l *load) open(ctx context.Context) (err error) {
 	}
 	l.table, err = l.OpenWriting(ctx, l.name, l.Writing)
 	switch absent := isMissingTable(err) && !base.InCatalog(l.name); {
+	case absent && l.create && l.RequiresVersion():
+		return base.Usagef("%w; to create it, leave out --if-version", err)
 	case absent && l.create:
 		l.columns = arrow.NewSchema(l.declared, nil)
 		return nil
@@ -366,6 +371,18 @@ func (l *load) committed(ctx context.Context, c live.Committed) {
 	if l.out.RowsUpdated+l.out.RowsDeleted > 0 {
 		l.out.UndoJSON = l.table.Undo(c.Version, l.out.UpkeepJSON)
 	}
+}
+
+// commitNoRows commits only the number of the batch, if there is one.
+func (l *load) commitNoRows(ctx context.Context) error {
+	if l.Batch() == nil {
+		return nil
+	}
+	done, err := l.table.AppendWith(ctx, live.AppendOptions{Actions: l.Batch(), UserMetadata: l.userMetadata})
+	if err == nil {
+		l.committed(ctx, done)
+	}
+	return l.table.Explain(err)
 }
 
 func (l *load) print() error {

@@ -64,6 +64,7 @@ Without --where, it replaces all rows, including those of partitions that the in
 	flags.StringVar(&f.where, "where", "",
 		"replace only the rows for which this `SQL` predicate is true; it must be true for all new rows")
 	flags.BoolVar(&f.allowEmpty, "allow-empty", false, "delete the old rows even if the input has no rows")
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 
@@ -108,6 +109,7 @@ func (f *overwriteFlags) overwrite(ctx context.Context, l *load) error {
 	}
 	o := live.OverwriteOptions{
 		Where: where, AddColumns: l.addColumns, AllowEmpty: f.allowEmpty, UserMetadata: l.userMetadata,
+		Actions: l.Batch(),
 	}
 	if l.DryRun {
 		return l.tryOverwrite(ctx, o)

@@ -90,6 +90,7 @@ answer, it asks again. Scripts add --yes.`,
 		"set columns by `SQL`, such as \"n = n + 1, name = upper(name)\"; may be repeated")
 	flags.BoolVar(&f.verbatim, "verbatim", false, "store the new values even if they look like mistakes")
 	addUserMetadata(cmd, &f.userMetadata)
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 

@@ -93,6 +93,7 @@ fails for other strings, such as "1.9.10". To order them as text, add --schema '
 	flags.BoolVar(&f.o.InsertNullKeys, "insert-null-keys", false, "insert rows whose key has a NULL; they replace none")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "change nothing, but check all rows, and count what they would change")
 	acceptYes(cmd)
+	a.AddRepeatFlags(cmd)
 	return cmd
 }
 
@@ -123,9 +124,13 @@ func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 			return err
 		}
 	}
-	if batch.NumRows() == 0 || l.DryRun {
+	if l.DryRun {
 		return nil
 	}
+	if batch.NumRows() == 0 { // it may lack the keys
+		return l.commitNoRows(ctx)
+	}
+	f.o.Actions = l.Batch()
 	f.o.Progress = l.input.bar.Files
 	done, err := l.table.UpsertWith(ctx, f.o, batch)
 	if err != nil {
