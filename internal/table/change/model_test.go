@@ -14,74 +14,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/internal/run/labels"
-	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
-
-// A modelCall is an upsert, a delete by keys or an append, with its answer.
-type modelCall struct {
-	kind    string
-	o       change.UpsertOptions
-	rows    []row
-	arrival int
-	result  change.Result
-}
-
-// apply runs the call on the rows of each key, and returns how many it deletes and inserts.
-func (c *modelCall) apply(table map[int64][]row) (deleted, inserted int64) {
-	for _, r := range c.rows {
-		before, given := len(table[r.id]), r
-		table[r.id] = slices.DeleteFunc(table[r.id], func(old row) bool {
-			next := given
-			if c.o.Partial {
-				next.x = old.x
-			}
-			stays := c.kind == "append" || c.o.InsertOnly || c.o.KeepNewer && old.k > r.k ||
-				c.o.KeepUnchanged && old == next
-			if !stays {
-				r = next
-			}
-			return !stays
-		})
-		deleted += int64(before - len(table[r.id]))
-		if c.kind == "append" || c.kind == "upsert" && len(table[r.id]) == 0 {
-			table[r.id] = append(table[r.id], r)
-			inserted++
-		}
-	}
-	return deleted, inserted
-}
-
-func (c *modelCall) run(t *testing.T, table *deltaskip.Table) (err error) {
-	batch := batchOf(c.rows...)
-	defer batch.Release()
-	switch c.kind {
-	case "append":
-		c.result.Committed, err = table.Append(t.Context(), batch)
-		c.result.Version = c.result.Committed.Version
-	case "delete":
-		keys := array.NewRecordBatch(arrow.NewSchema(columns.Fields()[:1], nil), batch.Columns()[:1], batch.NumRows())
-		defer keys.Release()
-		c.result, err = table.DeleteKeys(t.Context(), keys)
-	default:
-		if c.o.Partial {
-			withoutX := arrow.NewSchema(columns.Fields()[:2], nil)
-			batch = array.NewRecordBatch(withoutX, batch.Columns()[:2], batch.NumRows())
-			defer batch.Release()
-		}
-		c.result, err = table.UpsertWith(t.Context(), c.o, batch)
-	}
-	return err
-}
 
 // TestSharedVersionsEqualCallsInOrder lets calls on few keys arrive at two processes, faster than they can be
 // committed. Run on a map, by version and then by arrival, they must give the same counts and rows. Invariant 6.
@@ -138,7 +78,7 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 	for file := range largeFiles {
 		c := &modelCall{kind: "append", rows: []row{{-1 - file, 0, 1}}}
 		for id := file; id < int64(keys)*9/10; id += largeFiles {
-			c.rows = append(c.rows, row{id, 1, 1})
+			c.rows = append(c.rows, row{1 + id, 1, 1})
 		}
 		c.result.Version = appendLarge(t, first, c.rows...)
 		earlier = append(earlier, c)
@@ -182,17 +122,15 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 		c.o.InsertOnly = c.kind == "upsert" && random.IntN(6) == 0
 		if seed%5 < 3 && c.kind == "append" { // it is open which of several rows with one key a row inherits from
 			c.kind, c.o.Partial, c.o.KeepUnchanged = "upsert", true, random.IntN(2) == 0
+			c.lacksX = true
 		}
 		for _, id := range random.Perm(keys)[:1+random.IntN(3)] {
-			c.rows = append(c.rows, row{int64(id), random.Int64N(3), 1 + random.Int64N(2)})
-			if c.o.Partial {
-				c.rows[len(c.rows)-1].x = 0 // NULL
-			}
+			c.rows = append(c.rows, row{1 + int64(id), random.Int64N(3), 1 + random.Int64N(2)})
 		}
 		table := tables[random.IntN(8)/7]
 		callers.Go(func() {
-			if err := c.run(t, table); err != nil {
-				t.Errorf("%+v: %v", c, err)
+			if c.run(t, table); c.err != nil {
+				t.Errorf("%+v", c)
 			}
 		})
 		calls[i] = c
@@ -207,33 +145,82 @@ func playShared(t *testing.T, store logstore.Store, seed uint64, largeFiles int6
 
 // checkShared compares the answers, the change data and the table with the model.
 func checkShared(t *testing.T, store logstore.Store, calls []*modelCall, spare []string) {
+	rows, shared := checkCalls(t, store, model{}, calls)
+	if got, want := allRows(t, store, create(t, store, definition.Options{})),
+		rows.list(); !slices.Equal(got, want) || shared < 3 {
+		t.Errorf("the table has %v, want %v; at most %d other calls shared a version", got, want, shared)
+	}
+	checkFiles(t, store, spare...)
+}
+
+// checkCalls runs calls on the model, by version and then by arrival, and compares their counts and change data. It
+// returns the rows at the end, and the largest number of other calls that shared a version. The calls were under way
+// together, so a refusal is right if the model gives it at any moment.
+func checkCalls(t *testing.T, store logstore.Store, rows model, calls []*modelCall) (_ model, shared int) {
+	t.Helper()
+	all := calls
+	refused := slices.DeleteFunc(slices.Clone(calls), func(c *modelCall) bool { return c.err == nil })
+	calls = slices.DeleteFunc(slices.Clone(calls), func(c *modelCall) bool { return c.err != nil })
+	explain := func() {
+		refused = slices.DeleteFunc(refused, func(c *modelCall) bool {
+			_, _, refusals := c.apply(rows)
+			return c.failedWith(refusals)
+		})
+	}
 	// A call that committed nothing saw its version complete.
 	place := func(c *modelCall) int64 { return 2*c.result.Version + 1 - min(c.result.Committed.Version, 1) }
 	slices.SortFunc(calls, func(a, b *modelCall) int {
 		return cmp.Or(cmp.Compare(place(a), place(b)), a.arrival-b.arrival)
 	})
-	model, shared := map[int64][]row{}, 0
-	flat := func() []row { return slices.Concat(slices.Collect(maps.Values(model))...) }
+	checkVersion := checkChanges
+	if slices.ContainsFunc(calls, func(c *modelCall) bool { return c.kind == "append" }) {
+		checkVersion = checkNetChanges // if several files have a key, it is open which of the rows is updated
+	}
+	explain()
 	for len(calls) > 0 {
-		version, before := calls[0].result.Version, flat()
-		for ; len(calls) > 0 && calls[0].result.Version == version; calls = calls[1:] {
-			c := calls[0]
-			deleted, inserted := c.apply(model)
-			if c.kind != "append" && (c.result.RowsDeleted != deleted || c.result.RowsInserted != inserted) {
-				t.Fatalf("%+v: want %d deleted and %d inserted", c, deleted, inserted)
-			}
-			shared = max(shared, c.result.Shared)
+		first := calls[0]
+		before := rows.committed()
+		rows = before
+		for ; len(calls) > 0 && place(calls[0]) == place(first); calls = calls[1:] {
+			rows = calls[0].check(t, rows)
+			shared = max(shared, calls[0].result.Shared)
+			explain()
 		}
-		if changes := changesOf(t, store, version); len(changes) > 0 {
-			checkChangeData(t, changes, before, flat())
+		if first.result.Committed.Version > 0 {
+			checkVersion(t, store, first.result.Version, before, rows)
 		}
 	}
-	if got, want := allRows(t, store, create(t, store, definition.Options{})),
-		sorted(flat()); !slices.Equal(got, want) || shared < 3 {
-		t.Errorf("the table has %v, want %v; at most %d other calls shared a version", got, want, shared)
+	for _, c := range refused {
+		t.Fatalf("%v\nThe model has no reason for this error. The other calls: %v", c, all)
 	}
-	checkFiles(t, store, spare...)
+	return rows, shared
 }
+
+// checkChanges compares the change data of a version with the model's. A version needs no files of change data unless
+// it updates rows, because readers can take whole files as inserted or deleted.
+func checkChanges(t *testing.T, store logstore.Store, version int64, before, after model) {
+	t.Helper()
+	got, want := changesOf(t, store, version), after.changesSince(before)
+	s, err := create(t, store, definition.Options{}).Snapshot(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	needsFiles := slices.ContainsFunc(want, isUpdate) && s.Metadata.Enabled("delta.enableChangeDataFeed")
+	if (needsFiles || len(got) > 0) && !slices.Equal(got, want) {
+		t.Fatalf("version %d has the changes %q, want %q", version, got, want)
+	}
+}
+
+// checkNetChanges is like checkChanges, but accepts any pairs of old and new rows as updates.
+func checkNetChanges(t *testing.T, store logstore.Store, version int64, before, after model) {
+	t.Helper()
+	if changes := changesOf(t, store, version); len(changes) > 0 {
+		checkChangeData(t, changes, before.list(), after.list())
+	}
+}
+
+func isUpdate(line string) bool { return strings.HasPrefix(line, "update") }
 
 // checkChangeData checks that change data leads from some rows to others, and that its updates come in pairs.
 func checkChangeData(t *testing.T, changes []string, before, after []row) {
