@@ -23,6 +23,7 @@ const (
 	opChanges     = "changes"
 	opAppend      = "append"
 	opUpsert      = "upsert"
+	opMerge       = "merge"
 	opDelete      = "delete"
 	opUpdate      = "update"
 	opOverwrite   = "overwrite"

@@ -25,7 +25,7 @@ type Queried struct {
 // Changed reports a call that writes rows. Each call has one event, with the caller's context, however often its work
 // was redone. A transaction is one call. If the call has failed, only Operation, Duration and Failure are set.
 type Changed struct {
-	// Operation is "append", "upsert", "delete", "update", "overwrite" or "transaction".
+	// Operation is "append", "upsert", "merge", "delete", "update", "overwrite" or "transaction".
 	Operation string
 	Version   int64 // that has the change, or in which no row matched
 

@@ -102,6 +102,9 @@ type Progress struct {
 	Files       int   // number of files in which rows may match
 	FilesDone   int   // how many of them have been searched, or were left as they are after a conflict
 	RowsDeleted int64 // rows found so far that are deleted or replaced
+	// PairsCompared counts the pairs of rows on which a MERGE has tested ON, if keys alone don't decide. That may take
+	// long, so such a MERGE also reports within a file.
+	PairsCompared int64
 }
 
 // A Result tells what a change did to the table, and what it took.

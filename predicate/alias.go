@@ -45,6 +45,15 @@ func (w *writtenNames) add(n writtenName) {
 	}
 }
 
+// dropFirstFrom forgets the first name from an offset on, which has turned out to be a keyword.
+func (w *writtenNames) dropFirstFrom(start int) {
+	if w == nil {
+		return
+	}
+	i, _ := slices.BinarySearchFunc(w.list, start, func(n writtenName, start int) int { return n.start - start })
+	w.list = slices.Delete(w.list, i, i+1)
+}
+
 // endLambda marks the uses of a lambda's parameters, after its body has been parsed.
 func (w *writtenNames) endLambda(start int, parameters []string) {
 	if w == nil {
@@ -67,17 +76,42 @@ func WithoutAlias(sql, alias string, t *schema.Table) (string, error) {
 	if _, err := parse(sql, ParseOptions{}, parameters{}, &names); err != nil {
 		return "", err
 	}
-	aliased := names.aliasedColumns(alias, t)
-	suffix := names.unusedSuffix(t)
+	sql, err := names.rewrite(sql, t, func(n writtenName) ([]string, error) {
+		if hasAlias(n.parts, alias, t) {
+			return n.parts[1:], nil
+		}
+		return n.parts, nil
+	})
+	return strings.TrimSpace(sql), err
+}
+
+// rewrite returns the text with other names for its columns, which are those of t. It renames each parameter of a
+// lambda that would hide a new name.
+func (w *writtenNames) rewrite(
+	sql string, t *schema.Table, rename func(writtenName) ([]string, error),
+) (_ string, err error) {
+	renamed := make([][]string, len(w.list))
+	var hidden []string
+	for i, n := range w.list {
+		if n.isParameter {
+			continue
+		}
+		if renamed[i], err = rename(n); err != nil {
+			return "", err
+		}
+		if first := renamed[i][0]; !slices.Equal(renamed[i], n.parts) && !hasName(hidden, first) {
+			hidden = append(hidden, first)
+		}
+	}
+	suffix := w.unusedSuffix(t)
 	var out strings.Builder
 	copied := 0
-	for _, n := range names.list {
-		switch {
-		case n.isParameter && hasName(aliased, n.parts[0]):
-			n.parts[0] += suffix
-		case !n.isParameter && hasAlias(n.parts, alias, t):
-			n.parts = n.parts[1:]
-		default:
+	for i, n := range w.list {
+		parts := renamed[i]
+		if n.isParameter && hasName(hidden, n.parts[0]) {
+			parts = slices.Concat([]string{n.parts[0] + suffix}, n.parts[1:])
+		}
+		if parts == nil || slices.Equal(parts, n.parts) {
 			continue
 		}
 		out.WriteString(sql[copied:n.start])
@@ -85,24 +119,14 @@ func WithoutAlias(sql, alias string, t *schema.Table) (string, error) {
 		if sql[n.start] == '`' {
 			out.WriteByte(' ')
 		}
-		out.WriteString(columnText(&Column{Name: n.parts}))
+		out.WriteString(columnText(&Column{Name: parts}))
 		if sql[n.end-1] == '`' {
 			out.WriteByte(' ')
 		}
 		copied = n.end
 	}
 	out.WriteString(sql[copied:])
-	return strings.TrimSpace(out.String()), nil
-}
-
-// aliasedColumns returns the names that follow the alias.
-func (w *writtenNames) aliasedColumns(alias string, t *schema.Table) (columns []string) {
-	for _, n := range w.list {
-		if !n.isParameter && hasAlias(n.parts, alias, t) && !hasName(columns, n.parts[1]) {
-			columns = append(columns, n.parts[1])
-		}
-	}
-	return columns
+	return out.String(), nil
 }
 
 // unusedSuffix returns underscores with which no written name and no column ends. So a name with this suffix is new.

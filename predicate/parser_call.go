@@ -205,6 +205,7 @@ func (p *parser) unitArgument(c *Call, start int) error {
 	column, ok := c.Args[0].(*Column)
 	if ok && len(column.Name) == 1 && datetimeUnits[strings.ToUpper(column.Name[0])] {
 		c.Name, c.Args[0] = name, &Literal{Value: StringOf(strings.ToUpper(column.Name[0]))}
+		p.names.dropFirstFrom(start)
 	}
 	return nil
 }

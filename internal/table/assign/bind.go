@@ -6,10 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
-	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/kernel/lanes"
 	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -23,25 +19,16 @@ const (
 	identityKey   = "delta.identity.start"
 )
 
-// A ZoneError says that a new value depends on the time zone, and that the session has none.
-type ZoneError struct{ Column *schema.Column }
-
-func (e *ZoneError) Error() string {
-	return "it depends on the time zone: set Options.Zone of the table"
+// IsComputed reports whether the table computes a column for the rows that lack it, whatever their writer knows.
+func IsComputed(f *schema.Field) bool {
+	return f.Metadata[generationKey] != nil || f.Metadata[identityKey] != nil
 }
 
 // A target is a column or a field that gets new values. It has either a value, or fields that are targets.
 type target struct {
 	column *schema.Column
-	value  *value
+	value  *Expression
 	fields []*target
-}
-
-// A value is the right side of an assignment, with its cast.
-type value struct {
-	expression *lanes.Expression // nil for NULL, which also fits the types that no expression can have
-	columns    []*schema.Column  // that it reads
-	built      arrow.DataType
 }
 
 // A binder makes the targets of some assignments.
@@ -49,10 +36,27 @@ type binder struct {
 	table   *schema.Table
 	env     predicate.Env
 	targets []*target
+
+	setsComputed bool // the gate decides about the values of generated and identity columns
 }
 
 func refusal(class, format string, args ...any) error {
 	return &predicate.BindError{Class: class, Message: fmt.Sprintf(format, args...)}
+}
+
+// BindList binds the assignments of a MERGE. They may give values to generated and identity columns, as * does if the
+// source has these. The gate then checks the values.
+func BindList(list []predicate.Assignment, table *schema.Table, env predicate.Env) (*List, error) {
+	return (&binder{table: table, env: env, setsComputed: true}).addAll(list)
+}
+
+func (b *binder) addAll(list []predicate.Assignment) (*List, error) {
+	for _, a := range list {
+		if err := b.add(a); err != nil {
+			return nil, fmt.Errorf("the new value of %s: %w", a.Column, err)
+		}
+	}
+	return &List{b.targets}, nil
 }
 
 func (b *binder) add(a predicate.Assignment) error {
@@ -64,14 +68,11 @@ func (b *binder) add(a predicate.Assignment) error {
 	if err != nil {
 		return err
 	}
-	if err := predicate.CheckTexts(a.Value, b.table); err != nil {
-		return err
-	}
-	if err := checkOneRow(a.Value); err != nil {
+	if err := checkWritten(a.Value, b.table); err != nil {
 		return err
 	}
 	e := a.Value
-	if len(c.Path) == 1 && b.isDefault(e) {
+	if len(c.Path) == 1 && IsDefault(e, b.table) {
 		if e, err = defaultOf(c.Field); err != nil {
 			return err
 		}
@@ -99,6 +100,7 @@ func (b *binder) column(name *predicate.Column) (*schema.Column, error) {
 		return nil, err
 	}
 	switch metadata := outermost.Field.Metadata; {
+	case b.setsComputed:
 	case metadata[identityKey] != nil:
 		return nil, refusal("DELTA_IDENTITY_COLUMNS_UPDATE_NOT_SUPPORTED", "an identity column can't be updated")
 	case metadata[generationKey] != nil:
@@ -131,38 +133,13 @@ func (b *binder) newTarget(c *schema.Column) (*target, error) {
 	return t, nil
 }
 
-// Package predicate rejects aggregates and window functions as it would in a WHERE clause, with these classes of Spark.
-const (
-	aggregateInFilter = "INVALID_WHERE_CONDITION"
-	windowInFilter    = "_LEGACY_ERROR_TEMP_1034"
-)
-
-// checkOneRow refuses aggregates and other functions that don't turn one row into one value.
-func checkOneRow(e predicate.Expr) error {
-	if call, ok := e.(*predicate.Call); ok {
-		if fn, known := predicate.Lookup(call.Name); known && fn.Rejected != "" {
-			class := fn.Rejected
-			if class == aggregateInFilter {
-				class = "UNSUPPORTED_EXPR_FOR_OPERATOR"
-			}
-			return refusal(class, "an update computes one value from each row, so it can't use %s", call)
-		}
-	}
-	for _, child := range e.Children() {
-		if err := checkOneRow(child); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isDefault reports whether a value is the word DEFAULT. As in Spark, a column of that name takes precedence.
-func (b *binder) isDefault(e predicate.Expr) bool {
+// IsDefault reports whether a value is the word DEFAULT. As in Spark, a column of that name takes precedence.
+func IsDefault(e predicate.Expr, table *schema.Table) bool {
 	c, ok := e.(*predicate.Column)
 	if !ok || len(c.Name) != 1 || !strings.EqualFold(c.Name[0], "default") {
 		return false
 	}
-	_, err := b.table.Lookup(c.Name...)
+	_, err := table.Lookup(c.Name...)
 	return err != nil
 }
 
@@ -175,26 +152,27 @@ func defaultOf(f *schema.Field) (predicate.Expr, error) {
 }
 
 // compile binds the right side of an assignment, and casts it for its column.
-func (b *binder) compile(e predicate.Expr, c *schema.Column) (*value, error) {
+func (b *binder) compile(e predicate.Expr, c *schema.Column) (*Expression, error) {
 	bound, err := b.bind(e, c)
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := bound.(*predicate.Literal); ok && bound.Type().Kind == schema.Void {
-		return &value{}, nil
+	if bound.Type().Kind == schema.Void && !predicate.MayRaise(bound) {
+		return &Expression{}, nil
 	}
-	to, err := castType(bound.Type(), c.Type)
+	if _, isColumn := bound.(*predicate.Column); !isColumn || !bound.Type().Equal(c.Type) {
+		to, err := castType(bound.Type(), c.Type)
+		if err != nil {
+			return nil, err
+		}
+		if bound, err = b.bind(&predicate.Cast{X: e, To: to}, c); err != nil {
+			return nil, err
+		}
+	}
+	v, err := Compile(bound, b.env)
 	if err != nil {
 		return nil, err
 	}
-	if bound, err = b.bind(&predicate.Cast{X: e, To: to}, c); err != nil {
-		return nil, err
-	}
-	field, err := datacolumn.ArrowField(datacolumn.StorageField(&schema.Field{Name: c.Field.Name, Type: to}))
-	if err != nil {
-		return nil, err
-	}
-	v := &value{expression: lanes.Compile(bound, &b.env), columns: predicate.ColumnsOf(bound), built: field.Type}
 	if i := slices.IndexFunc(v.columns, hasCharInside); i >= 0 {
 		return nil, fmt.Errorf("the char(n) values inside %s would lack the padding that Spark adds: "+
 			"name the fields, or compute the value in a program", v.columns[i])
@@ -202,53 +180,13 @@ func (b *binder) compile(e predicate.Expr, c *schema.Column) (*value, error) {
 	return v, nil
 }
 
-// bind binds the new value of a column, and refuses it unless it can be computed exactly.
+// bind binds the new value of a column.
 func (b *binder) bind(e predicate.Expr, c *schema.Column) (predicate.Expr, error) {
-	bound, err := predicate.BindValue(e, b.table, b.env)
-	if err != nil {
-		return nil, err
+	bound, err := bindExactly(e, b.table, b.env)
+	if needs, ok := errors.AsType[*ZoneError](err); ok {
+		needs.Column = c
 	}
-	if b.env.Zone == nil && b.needsZone(e) {
-		return nil, &ZoneError{Column: c}
-	}
-	return bound, checkExact(bound, false)
-}
-
-func (b *binder) needsZone(e predicate.Expr) bool {
-	// Only conditions can be asked. This one takes a value of any type, and binding doesn't simplify it.
-	size := &predicate.Call{Name: "size", Args: []predicate.Expr{
-		&predicate.Call{Name: "array", Args: []predicate.Expr{e}},
-	}}
-	condition := &predicate.Predicate{Root: predicate.Eq(size, predicate.Lit(1)), Table: b.table, Env: b.env}
-	return condition.NeedsZone()
-}
-
-// checkExact returns an error about a part of a bound expression whose value may differ from Spark's. A result that is
-// only compared may be inexact: the evaluator then refuses the rows in which the last digits matter.
-func checkExact(e predicate.Expr, isCompared bool) error {
-	const advice = "compute the value in a program, or leave that part out"
-	comparesOperands := false
-	switch e := e.(type) {
-	case *predicate.Opaque:
-		return fmt.Errorf("this engine can't evaluate %s (%s): %s", e.SQL, e.Reason, advice)
-	case *predicate.Call:
-		if e.Fn != nil && e.Fn.Inexact && !isCompared {
-			return fmt.Errorf("engines differ in the last digits of %s: %s", predicate.Text(e), advice)
-		}
-	case *predicate.Cast:
-		if from := e.X.Type(); from.Kind == schema.Interval && e.To.Kind >= schema.Byte && e.To.Kind <= schema.Decimal {
-			return fmt.Errorf("this engine can't cast %s to %s: for the days between two dates, use datediff; "+
-				"otherwise compute the value in a program", from, e.To)
-		}
-	case *predicate.Compare, *predicate.IsNull:
-		comparesOperands = true
-	}
-	for _, child := range e.Children() {
-		if err := checkExact(child, comparesOperands); err != nil {
-			return err
-		}
-	}
-	return nil
+	return bound, err
 }
 
 var charType = lazy.Regexp(`\bchar\(`)

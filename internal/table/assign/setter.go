@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
@@ -21,9 +19,9 @@ type Setter struct {
 	sql  string
 	args []any
 
-	now     time.Time     // of the first call of Prepare
-	table   *schema.Table // to which the targets are bound
-	targets []*target     // of the outermost columns
+	now   time.Time     // of the first call of Prepare
+	table *schema.Table // to which the list is bound
+	list  *List
 }
 
 // New returns the setter for a SET clause and the values of its parameters.
@@ -45,21 +43,17 @@ func (s *Setter) Prepare(table *schema.Table, env predicate.Env) error {
 	if err != nil {
 		return fmt.Errorf("the assignments: %w", err)
 	}
-	b := &binder{table: table, env: env}
-	for _, a := range list {
-		if err := b.add(a); err != nil {
-			return fmt.Errorf("the new value of %s: %w", a.Column, err)
-		}
+	if s.list, err = (&binder{table: table, env: env}).addAll(list); err != nil {
+		return err
 	}
 	s.table = table
-	s.targets = b.targets
 	return nil
 }
 
 // Columns returns the names of the outermost columns that get new values. The setter must be prepared.
 func (s *Setter) Columns() []string {
-	names := make([]string, len(s.targets))
-	for i, t := range s.targets {
+	names := make([]string, len(s.list.targets))
+	for i, t := range s.list.targets {
 		names[i] = t.column.Field.Name
 	}
 	return names
@@ -71,17 +65,7 @@ func (s *Setter) Set(ctx context.Context, old arrow.RecordBatch, mem memory.Allo
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	rows := &oldRows{batch: old, mem: zeroed.Allocator(mem), plain: map[string]arrow.Array{}}
-	defer rows.release()
-	fields := make([]arrow.Field, len(s.targets))
-	columns := make([]arrow.Array, len(s.targets))
-	defer datacolumn.Release(columns)
-	for i, t := range s.targets {
-		var err error
-		if columns[i], err = t.values(rows); err != nil {
-			return nil, err
-		}
-		fields[i] = arrow.Field{Name: t.column.Field.Name, Type: columns[i].DataType(), Nullable: true}
-	}
-	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, old.NumRows()), nil
+	rows := &Selection{Batch: old, Mem: zeroed.Allocator(mem)}
+	defer rows.Release()
+	return s.list.Values(rows, rows.Mem)
 }

@@ -1,7 +1,6 @@
 package assign
 
 import (
-	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,45 +9,60 @@ import (
 
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
-	"github.com/deltaskip/deltaskip/internal/value/cell"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
-// values returns the new values of a target. The caller releases them.
-func (t *target) values(rows *oldRows) (arrow.Array, error) {
-	if t.value == nil {
-		return t.structs(rows)
+// A List is some bound assignments. It is safe for concurrent use.
+type List struct {
+	targets []*target // of the outermost columns
+}
+
+// Columns returns the columns that the new values are computed from. A column may repeat.
+func (l *List) Columns() []*schema.Column { return appendRead(nil, l.targets) }
+
+func appendRead(columns []*schema.Column, targets []*target) []*schema.Column {
+	for _, t := range targets {
+		if t.value != nil {
+			columns = append(columns, t.value.columns...)
+		}
+		columns = appendRead(columns, t.fields)
 	}
-	if t.value.expression == nil {
-		return array.NewNull(rows.len()), nil
-	}
-	read := &cell.Row{Columns: t.value.columns, Arrays: make([]arrow.Array, len(t.value.columns))}
-	defer datacolumn.Release(read.Arrays)
-	for i, c := range read.Columns {
+	return columns
+}
+
+// Values returns the new values of the outermost columns that the list sets. If an expression fails, the error is a
+// [*datafile.RowError]. The caller releases the result.
+func (l *List) Values(rows Rows, mem memory.Allocator) (arrow.RecordBatch, error) {
+	fields := make([]arrow.Field, len(l.targets))
+	columns := make([]arrow.Array, len(l.targets))
+	defer datacolumn.Release(columns)
+	for i, t := range l.targets {
 		var err error
-		if read.Arrays[i], err = rows.values(c.Path); err != nil {
+		if columns[i], err = t.values(rows, mem); err != nil {
 			return nil, err
 		}
+		fields[i] = arrow.Field{Name: t.column.Field.Name, Type: columns[i].DataType(), Nullable: true}
 	}
-	b := array.NewBuilder(rows.mem, t.value.built)
-	defer b.Release()
-	b.Reserve(rows.len())
-	if done, err := t.value.expression.Append(b, read, rows.len()); err != nil {
+	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, int64(rows.Len())), nil
+}
+
+// values returns the new values of a target. The caller releases them.
+func (t *target) values(rows Rows, mem memory.Allocator) (arrow.Array, error) {
+	if t.value == nil {
+		return t.structs(rows, mem)
+	}
+	values, failed, err := t.value.Values(rows, mem)
+	if err != nil {
 		return nil, &datafile.RowError{
-			Row: int64(done), Column: t.column.String(), Reason: "the new value can't be computed", Err: err,
+			Row: int64(failed), Column: t.column.String(), Reason: "the new value can't be computed", Err: err,
 		}
 	}
-	if texts, ok := b.(interface{ DataLen() int }); ok && int64(texts.DataLen()) > math.MaxInt32 {
-		return nil, &datafile.RowError{ // the offsets have overflowed
-			Row: -1, Column: t.column.String(),
-			Reason: "the new values of one batch have more than 2 GiB: update fewer rows at a time",
-		}
-	}
-	return b.NewArray(), nil
+	return values, nil
 }
 
 // structs returns the old structs with new values in some fields. As in Spark, a NULL becomes a struct whose other
 // fields are NULL.
-func (t *target) structs(rows *oldRows) (arrow.Array, error) {
+func (t *target) structs(rows Rows, mem memory.Allocator) (arrow.Array, error) {
 	stored := datacolumn.StoredFields(t.column.Type)
 	names := make([]string, len(stored))
 	fields := make([]arrow.Array, len(stored))
@@ -57,59 +71,13 @@ func (t *target) structs(rows *oldRows) (arrow.Array, error) {
 		names[i] = f.Name
 		var err error
 		if at := slices.IndexFunc(t.fields, func(t *target) bool { return t.column.Field.Name == f.Name }); at >= 0 {
-			fields[i], err = t.fields[at].values(rows)
+			fields[i], err = t.fields[at].values(rows, mem)
 		} else {
-			fields[i], err = rows.values(append(slices.Clip(t.column.Path), f.Name))
+			fields[i], err = rows.Values(append(slices.Clip(t.column.Path), f.Name))
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	return array.NewStructArray(fields, names)
-}
-
-// oldRows are rows before the update.
-type oldRows struct {
-	batch arrow.RecordBatch
-	mem   memory.Allocator
-	plain map[string]arrow.Array // the columns that were used so far. Everything below a NULL is NULL in them
-}
-
-func (r *oldRows) len() int { return int(r.batch.NumRows()) }
-
-func (r *oldRows) release() {
-	for _, a := range r.plain {
-		a.Release()
-	}
-}
-
-// values returns the values of a column or a field. The caller releases them.
-func (r *oldRows) values(path []string) (arrow.Array, error) {
-	a, err := r.column(path[0])
-	if err != nil {
-		return nil, err
-	}
-	a = cell.Below(a, path[1:])
-	if a == nil { // files have no columns of type void
-		return array.MakeArrayOfNull(r.mem, arrow.FixedWidthTypes.Boolean, r.len()), nil
-	}
-	a.Retain()
-	return a, nil
-}
-
-// column returns an outermost column, or nil if the rows lack it.
-func (r *oldRows) column(name string) (arrow.Array, error) {
-	if a, ok := r.plain[name]; ok {
-		return a, nil
-	}
-	indexes := r.batch.Schema().FieldIndices(name)
-	if len(indexes) == 0 {
-		return nil, nil
-	}
-	a, err := datacolumn.Plain(r.batch.Column(indexes[0]), r.mem)
-	if err != nil {
-		return nil, datacolumn.ColumnError(name, err)
-	}
-	r.plain[name] = a
-	return a, nil
 }

@@ -35,6 +35,9 @@ type fileEdit struct {
 	allDeleted   *deletionvector.Vector // these, and the rows that were deleted before
 	descriptor   *action.DeletionVector // of allDeleted, once it is written
 
+	// A MERGE may update some rows of a file and delete others. Only then are these set, for change data.
+	updated, dropped *deletionvector.Vector
+
 	copies     []*action.Add // files with the other rows, if the file is rewritten
 	copiedRows int64
 	patched    bool    // copies also has the rows of an update, in the places of the old ones
@@ -66,6 +69,9 @@ func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	}
 	if err == nil && e.outcome != fileUntouched {
 		err = replacements.moveTo(e)
+	}
+	if n := marks.updated.Cardinality(); n > 0 && n < e.deletedRows {
+		e.updated, e.dropped = marks.updated, marks.Rows.AndNot(marks.updated)
 	}
 	if err != nil {
 		x.discard(e.copies)

@@ -70,18 +70,20 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 
 // changeDataOfFiles reads the deleted rows, and the data files that were written.
 func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *feedWriter) error {
-	before, after := typeDelete, typeInsert
-	if x.work.Operation == "UPDATE" {
-		before, after = typePreimage, typePostimage
-	}
 	var sources []feedSource
 	for _, f := range files {
-		if e := x.edits[f.Key()]; e.outcome != fileUntouched {
-			sources = append(sources, e.source(f, before))
+		switch e := x.edits[f.Key()]; {
+		case e.outcome == fileUntouched:
+		case e.updated != nil:
+			sources = append(sources, feedSource{f.Add, e.updated, typePreimage}, feedSource{f.Add, e.dropped, typeDelete})
+		case e.replacedRows > 0:
+			sources = append(sources, e.source(f, typePreimage))
+		default:
+			sources = append(sources, e.source(f, typeDelete))
 		}
 	}
 	for _, a := range x.replacementFiles(files) {
-		sources = append(sources, feedSource{a, nil, after})
+		sources = append(sources, feedSource{a, nil, typePostimage})
 	}
 	for _, a := range x.insertedFiles() {
 		sources = append(sources, feedSource{a, nil, typeInsert})

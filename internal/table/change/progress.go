@@ -36,3 +36,18 @@ func (p *progress) report(ctx context.Context, e *fileEdit) {
 		callProgram(ctx, func() { p.tell(p.Progress) })
 	}
 }
+
+// pairsPerReport take some tenths of a second to compare.
+const pairsPerReport = 1 << 24
+
+// compared counts pairs of rows that a MERGE has compared, and tells the caller from time to time.
+func (p *progress) compared(ctx context.Context, pairs int) {
+	p.reporting <- struct{}{}
+	before := p.PairsCompared
+	p.PairsCompared += int64(pairs)
+	due := p.PairsCompared/pairsPerReport > before/pairsPerReport
+	<-p.reporting
+	if due {
+		p.report(ctx, nil)
+	}
+}

@@ -62,6 +62,7 @@ type execution struct {
 	misjudged  map[string]bool // the paths of files that keep rows, although the log says that all of them match
 	placing    bool            // the rows of Insert wait for the search: see place.go
 	settled    settlement
+	progress   *progress    // of the current attempt
 	rewriting  *budget.Gate // of the files and the buffered replacements that are being encoded
 	replacing  *budget.Gate // of the files that hold replacements: see awaitRoom
 	output
@@ -363,7 +364,7 @@ func (x *execution) planFor(txn *conflict.Transaction) error {
 	if x.work, err = x.plan(v); err != nil {
 		return err
 	}
-	if u := x.work.update; u != nil {
+	if u, ok := x.work.update.(*update); ok {
 		if err := u.set.Prepare(v.Schema, txn.Env); err != nil {
 			return err
 		}
@@ -415,6 +416,7 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 	}
 	x.choosePlacing(files)
 	progress := x.newProgress(files)
+	x.progress = progress
 	err := host.Together(ctx, x.writeInserted, func(ctx context.Context) (err error) {
 		if err := x.search(ctx, files, progress); err != nil {
 			return err

@@ -114,7 +114,9 @@ func (tx *Tx) Update(ctx context.Context, where string, set Setter, args []any) 
 		if e, err = tx.removing(ctx, where, args); err != nil || len(e.Old) == 0 {
 			return e, Result{}, err
 		}
-		if e.New, err = tx.updated(ctx, e.Old, set); err != nil {
+		u := &update{set: set}
+		apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) { return u.apply(ctx, tx.snapshot.View, old) }
+		if e.New, err = tx.replacements(e.Old, apply); err != nil {
 			return e, Result{}, fmt.Errorf("updating rows: %w", err)
 		}
 		return e, Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}, nil
@@ -144,14 +146,15 @@ func (tx *Tx) readForWrite(ctx context.Context, chosen *overlay.Selector) ([]*ov
 	return tx.rows(ctx, chosen)
 }
 
-// updated passes rows through the setter of an update.
-func (tx *Tx) updated(ctx context.Context, old []*overlay.Row, set Setter) ([]*overlay.Row, error) {
+// replacements returns the rows that take the places of old ones. apply is as for replaceRows.
+func (tx *Tx) replacements(
+	old []*overlay.Row, apply func(arrow.RecordBatch) (arrow.RecordBatch, error),
+) ([]*overlay.Row, error) {
 	batch, err := overlay.Batch(tx.snapshot.Files.ArrowSchema(), old, overlay.Memory)
 	if err != nil {
 		return nil, err
 	}
-	u := &update{set: set}
-	changed, err := u.apply(ctx, tx.snapshot.View, batch)
+	changed, err := apply(batch)
 	if err != nil {
 		return nil, err
 	}

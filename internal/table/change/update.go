@@ -57,49 +57,72 @@ type update struct {
 	files datafile.Options
 }
 
-// find is like [Work].Find, but also waits until its replacements have room.
+// find implements [updater].
 func (u *update) find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error) {
 	marks, err := v.Matching(ctx, f, u.where)
 	if err != nil || !marks.All && marks.Rows.Cardinality() == 0 {
 		return marks, err
 	}
+	marks.updated = marks.Rows
+	apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
+		updated, err := u.apply(ctx, v, old)
+		if err != nil {
+			return nil, filename.Wrap("updating rows of", f.Path, err)
+		}
+		return updated, nil
+	}
+	err = replaceRows(ctx, v, f, &marks, u.files.Allocator, apply, replacements)
+	return marks, err
+}
+
+// A replacementSink is a [replacementBuffer], or drops the rows.
+type replacementSink interface {
+	add(*datafile.Rows) error
+	awaitRoom(context.Context) error
+}
+
+// replaceRows reads the updated rows of some marks, and passes them through apply, which returns them in the stored
+// form. It completes the marks.
+func replaceRows(
+	ctx context.Context, v *View, f File, marks *Marks, mem memory.Allocator,
+	apply func(old arrow.RecordBatch) (arrow.RecordBatch, error), replacements replacementSink,
+) (err error) {
 	source := v.Source
 	var leave func()
 	// A file that is marked isn't read again, so a few rows only need their pages.
-	if keys.Few(f.Add, marks.Rows) && v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
+	if keys.Few(f.Add, marks.updated) && v.Txn.Metadata.Enabled("delta.enableDeletionVectors") {
 		leave, err = v.enterLocal(ctx, f.Add)
 	} else {
 		source, leave, err = v.enterReading(ctx, f.Add)
 	}
 	if err != nil {
-		return marks, err
+		return err
 	}
 	defer leave()
-	read := datafile.ReadOptions{
-		Allocator: u.files.Allocator, Among: marks.Rows, Tracking: v.tracksRows(), Zone: v.Zone,
-	}
+	read := datafile.ReadOptions{Allocator: mem, Among: marks.updated, Tracking: v.tracksRows(), Zone: v.Zone}
 	marks.changed, marks.held = &changedColumns{}, source.Table
 	var live int64
 	for old, err := range v.Files.Read(ctx, source, f.Add, read) {
 		if err != nil {
-			return marks, err
+			return err
 		}
 		live += old.NumRows()
-		updated, err := u.apply(ctx, v, old.RecordBatch)
-		if err == nil {
-			marks.changed.note(old.RecordBatch, updated)
-			// The rows keep their ids. They get a new commit version, that of the commit.
-			err = replacements.add(&datafile.Rows{RecordBatch: updated, IDs: old.IDs})
-			updated.Release()
-		}
+		updated, err := apply(old.RecordBatch)
 		if err != nil {
-			return marks, filename.Wrap("updating rows of", f.Path, err)
+			return err
+		}
+		marks.changed.note(old.RecordBatch, updated)
+		// The rows keep their ids. They get a new commit version, that of the commit.
+		err = replacements.add(&datafile.Rows{RecordBatch: updated, IDs: old.IDs})
+		updated.Release()
+		if err != nil {
+			return filename.Wrap("updating rows of", f.Path, err)
 		}
 	}
 	if marks.All { // partition values may have decided, without the footer
 		marks.fileRows = live + deletedRows(f)
 	}
-	return marks, replacements.awaitRoom(ctx)
+	return replacements.awaitRoom(ctx)
 }
 
 // changedColumns are the columns in which an update has changed a value of a file.

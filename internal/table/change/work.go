@@ -44,7 +44,7 @@ type Work struct {
 	// trial makes the work a dry run, unless it is nil: see [DryRun].
 	trial Trial
 	// update takes the place of Find, unless it is nil.
-	update *update
+	update updater
 	// loaded are new rows that were written before the work began. Their files belong to the operation.
 	loaded insertedFiles
 	// allMetrics returns the operationMetrics, given those of a DELETE; nil means that Metrics adds to these.
@@ -60,6 +60,11 @@ type Work struct {
 	findRow    conflict.RowFinder
 	// placer can write new rows in the places of old ones (place.go); nil means that nothing can.
 	placer *merge
+}
+
+// An updater is like a finder. Its replacements have passed the table's rules, and it waits until they have room.
+type updater interface {
+	find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error)
 }
 
 // A finder is [Work].Find.
@@ -80,7 +85,8 @@ type Marks struct {
 	Rows *deletionvector.Vector
 	All  bool // every row is deleted, whatever Rows has
 
-	fileRows int64           // physical rows, as the file itself has shown them; 0 if unknown
-	changed  *changedColumns // nil unless each row has a replacement, and these are in the order of the rows
-	held     logstore.Store  // replaces the table's store if Find has downloaded the file; may be nil
+	updated  *deletionvector.Vector // the Rows that have a replacement, if others don't; otherwise it may be nil
+	fileRows int64                  // physical rows, as the file itself has shown them; 0 if unknown
+	changed  *changedColumns        // nil unless each row has a replacement, and these are in the order of the rows
+	held     logstore.Store         // replaces the table's store if Find has downloaded the file; may be nil
 }

@@ -1,0 +1,139 @@
+package change
+
+import (
+	"context"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"github.com/deltaskip/deltaskip/action"
+	"github.com/deltaskip/deltaskip/datafile"
+	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/table/clauses"
+	"github.com/deltaskip/deltaskip/internal/table/load"
+	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/schema"
+)
+
+// A MergeCall is one MERGE statement with its source. Package clauses decides about the rows.
+//
+//	sqlmerge.go           the call compiles the statement for the table's definition
+//	sqlmerge_work.go      in files: each file is decided by itself, and then the source rows that are left
+//	sqlmerge_memory.go    in a transaction that has its rows in memory, so that small calls share a version
+//	sqlmerge_values.go    on both routes, the new rows pass the table's gate
+//	sqlmerge_history.go   what the commit says
+type MergeCall struct {
+	// Confirm may refuse the commit of each attempt; nil means that nothing does.
+	Confirm func(Result) error
+	// DryRun checks and counts the rows, and writes nothing.
+	DryRun bool
+
+	statement *predicate.Merge
+	source    arrow.RecordBatch
+	o         Options // without Args
+
+	now      time.Time      // when the statement was first compiled. It is the time for all attempts
+	table    *schema.Table  // for which it is compiled
+	compiled *clauses.Merge // nil until then
+}
+
+// NewMerge parses a statement, whose parameters are in o. The caller releases the result, which borrows the source.
+func NewMerge(sql string, source arrow.RecordBatch, o Options) (*MergeCall, error) {
+	if err := datafile.CheckBatch(source); err != nil {
+		return nil, err
+	}
+	statement, err := predicate.ParseMerge(sql, o.Args)
+	if err != nil {
+		return nil, err
+	}
+	o.Args = nil
+	return &MergeCall{statement: statement, source: source, o: o}, nil
+}
+
+// Release releases the memory of the call.
+func (c *MergeCall) Release() {
+	if c.compiled != nil {
+		c.compiled.Release()
+	}
+	c.table, c.compiled = nil, nil
+}
+
+// compile compiles the statement, unless it has done so for the same definition.
+func (c *MergeCall) compile(v *View) error {
+	if c.table == v.Schema {
+		return nil
+	}
+	c.Release()
+	if c.now.IsZero() {
+		c.now = v.Txn.Env.Now
+	}
+	env := v.Txn.Env
+	env.Now = c.now
+	err := host.Guard(func() (err error) {
+		c.compiled, err = clauses.Compile(c.statement, v.Schema, c.source, env, c.allocator())
+		return err
+	})
+	if err == nil {
+		c.table = v.Schema
+	}
+	return err
+}
+
+// newColumns returns the columns that the statement adds to the table, or nil.
+func (c *MergeCall) newColumns(v *View) *arrow.Schema {
+	if added := clauses.NewColumns(c.statement, v.Schema, c.source.Schema()); added.NumFields() > 0 {
+		return added
+	}
+	return nil
+}
+
+// addColumns gives a view the new columns, and returns the actions that give them to the table.
+func (c *MergeCall) addColumns(v *View) ([]action.Action, error) {
+	added := c.newColumns(v)
+	if added == nil {
+		return nil, nil
+	}
+	grown, err := load.Grow(v.definition, added)
+	if err != nil {
+		return nil, err
+	}
+	growth := load.Changes(v.definition, grown)
+	return growth, v.define(grown)
+}
+
+// inFiles carries out the call by itself.
+func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
+	o := c.o
+	if c.DryRun {
+		o.Actions = nil
+	}
+	x := newExecution(t, o)
+	x.small = c.source.NumRows() <= maxCallRows
+	var w *mergeWork
+	x.plan = func(v *View) (Work, error) {
+		growth, err := c.addColumns(v)
+		if err != nil {
+			return Work{}, err
+		}
+		if err := c.compile(v); err != nil {
+			return Work{}, err
+		}
+		w = newMergeWork(c, x, v)
+		return w.work(growth), nil
+	}
+	result, err := x.run(ctx, x.attempt)
+	switch {
+	case isAboutRow(err): // the counts are those of the search, but no row has changed
+		result = Result{Attempts: result.Attempts, Conflicts: result.Conflicts}
+	case err == nil && c.DryRun:
+		setRows(&result, w.total.result())
+	}
+	return result, err
+}
+
+// Merge carries out a MERGE, and commits it. A small one shares a version with the transactions that are under way.
+func (s *Transactor) Merge(ctx context.Context, c *MergeCall) (Result, error) {
+	shared := func(tx *Tx) (Result, error) { return tx.Merge(ctx, c) }
+	alone := func(t Target) (Result, error) { return c.inFiles(ctx, t) }
+	return s.change(ctx, c.o, shared, &statement{operation: "MERGE", merge: c, alone: alone})
+}
