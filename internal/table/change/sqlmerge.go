@@ -75,9 +75,17 @@ func (c *MergeCall) compile(v *View) error {
 	})
 	if err == nil {
 		c.table = v.Schema
+	} else if !isAboutRow(err) && !host.IsPanic(err) {
+		err = &StatementError{err}
 	}
 	return err
 }
+
+// A StatementError says that a MERGE doesn't fit the columns of its table and its source, whatever their rows are.
+type StatementError struct{ err error }
+
+func (e *StatementError) Error() string { return e.err.Error() }
+func (e *StatementError) Unwrap() error { return e.err }
 
 // newColumns returns the columns that the statement adds to the table, or nil.
 func (c *MergeCall) newColumns(v *View) *arrow.Schema {

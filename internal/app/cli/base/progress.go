@@ -67,6 +67,8 @@ func (l *late) Write(p []byte) (int, error) {
 type Steps struct {
 	App *App                     // nil shows nothing
 	bar *progressbar.ProgressBar // of the current step; nil before the first
+
+	attempt int // of the change whose files the bar shows; 0 if it shows something else
 }
 
 // Begin ends the current step and begins the next one.
@@ -85,10 +87,17 @@ func (s *Steps) Named(what string, total int) { s.Begin(what, int64(total)) }
 
 // Files shows the progress of a change.
 func (s *Steps) Files(p change.Progress) {
-	if p.FilesDone == 1 {
+	if p.Attempt != s.attempt {
 		s.Begin("files", int64(p.Files))
+		s.attempt = p.Attempt
 	}
-	s.One()
+	if s.bar == nil {
+		return
+	}
+	if p.PairsCompared > 0 {
+		s.bar.Describe(fmt.Sprintf("%d million pairs compared, files", p.PairsCompared/1e6))
+	}
+	_ = s.bar.Set(p.FilesDone) // as in Add
 }
 
 func (s *Steps) One() { s.Add(1) }
@@ -108,6 +117,7 @@ func (s *Steps) Observe(_ context.Context, event conflict.Event) {
 
 // End removes the bar. It can be called again.
 func (s *Steps) End() {
+	s.attempt = 0
 	if s.bar != nil {
 		_ = s.bar.Finish() // as in add
 		s.bar = nil

@@ -41,7 +41,6 @@ func (in *rowInput) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&in.format, "format", "",
 		"`FORMAT` of the input: "+strings.Join(base.InputFormats, ", ")+"; by default, its first bytes decide")
-	flags.BoolVar(&in.IgnoreExtra, "ignore-extra", false, "skip the columns that the table lacks")
 	flags.StringVar(&in.encoding, "encoding", "",
 		"`NAME` of the encoding of text, such as windows-1252; by default UTF-8")
 	flags.StringVar(&in.delimiter, "delimiter", "",

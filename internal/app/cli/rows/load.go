@@ -25,10 +25,11 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// loadFlags are the flags that append, upsert and overwrite share.
+// loadFlags are the flags that append, upsert, merge and overwrite share.
 type loadFlags struct {
 	base.Writing
 	rowInput
+	mayCreate          bool // the command has --create
 	create, addColumns bool
 	schema             []string
 	userMetadata       string
@@ -36,17 +37,25 @@ type loadFlags struct {
 	definition         live.Definition
 }
 
-func (f *loadFlags) addTo(cmd *cobra.Command) {
+// addInputTo adds the flags that say nothing about the table's columns.
+func (f *loadFlags) addInputTo(cmd *cobra.Command) {
 	cmd.Long += inputHelp
 	cmd.Args = tableAndFiles
 	f.rowInput.addTo(cmd)
 	addUserMetadata(cmd, &f.userMetadata)
-	flags := cmd.Flags()
-	flags.BoolVar(&f.create, "create", false, "create the table if there is none, with the columns of the input")
-	flags.BoolVar(&f.addColumns, "add-columns", false, "add the columns that the table lacks")
-	flags.StringArrayVar(&f.schema, "schema", nil,
+	cmd.Flags().StringArrayVar(&f.schema, "schema", nil,
 		"types of new `COLUMNS`, such as 'zip string, price decimal(9,2)'; the values decide the others. "+
 			"Only a column of numbers that is named here takes text such as 007. May be repeated")
+}
+
+// addTo adds all flags.
+func (f *loadFlags) addTo(cmd *cobra.Command) {
+	f.addInputTo(cmd)
+	f.mayCreate = true
+	flags := cmd.Flags()
+	flags.BoolVar(&f.IgnoreExtra, "ignore-extra", false, "skip the columns that the table lacks")
+	flags.BoolVar(&f.create, "create", false, "create the table if there is none, with the columns of the input")
+	flags.BoolVar(&f.addColumns, "add-columns", false, "add the columns that the table lacks")
 	flags.Var(base.NameList{Names: &f.definition.PartitionBy}, "partition-by",
 		"with --create: partition by these `NAMES`")
 	flags.Var(base.NameList{Names: &f.definition.ClusterBy, AsSQL: true}, "cluster-by",
@@ -192,7 +201,7 @@ func (l *load) open(ctx context.Context) (err error) {
 	case absent && l.create:
 		l.columns = arrow.NewSchema(l.declared, nil)
 		return nil
-	case absent:
+	case absent && l.mayCreate:
 		return fmt.Errorf("%w; to create it, add --create", err)
 	case err != nil:
 		return err
@@ -331,6 +340,7 @@ var withFlags = strings.NewReplacer(
 	"OrderBy", "--order-by",
 	"InsertNullKeys", "--insert-null-keys",
 	"set ReplaceAllMatches", "add --replace-all-matches",
+	"set Options.Zone of the table", "add --zone NAME, such as --zone UTC",
 	"so set a time zone", "so add --zone",
 )
 
@@ -343,7 +353,7 @@ var withPartial = strings.NewReplacer(
 	"set EraseMissing", "add --partial=false",
 )
 
-// loadJSON is the answer of append, upsert and overwrite.
+// loadJSON is the answer of append, upsert, merge and overwrite.
 type loadJSON struct {
 	DryRun bool `json:"dryRun"`
 	// Version has the rows. If nothing was committed, it is the newest one.

@@ -1,5 +1,5 @@
-// Package rows has the commands that read and write rows: read, changes, log, append, upsert, overwrite, update
-// and delete. Package rowfile has the formats.
+// Package rows has the commands that read and write rows: read, changes, log, append, upsert, merge, overwrite,
+// update and delete. Package rowfile has the formats.
 package rows
 
 import (
@@ -20,6 +20,7 @@ func Commands(shared *base.App) []*cobra.Command {
 		a.logCommand(),
 		a.appendCommand(),
 		a.upsertCommand(),
+		a.mergeCommand(),
 		a.overwriteCommand(),
 		a.updateCommand(),
 		a.deleteCommand(),

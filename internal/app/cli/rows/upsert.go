@@ -66,7 +66,7 @@ fails for other strings, such as "1.9.10". To order them as text, add --schema '
 			f.o.EraseMissing = cmd.Flags().Changed("partial") && !f.o.Partial
 			f.Unchecked = true
 			f.Deleted = f.o.Deleted
-			f.MaxUpsertBytes = cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes)
+			f.MaxUpsertBytes = a.maxUpsertBytes()
 			f.o.AddColumns = f.addColumns
 			f.o.UserMetadata = f.userMetadata
 			err := a.runLoad(cmd, args, &f.loadFlags, f.upsert)
@@ -101,6 +101,8 @@ fails for other strings, such as "1.9.10". To order them as text, add --schema '
 // limit leaves room for 30 million changes of a few keys, which take much less. It admits less than 2 GiB of values,
 // which is all that an array of texts can hold.
 const defaultUpsertBytes = 6 << 30
+
+func (a *app) maxUpsertBytes() int64 { return cmp.Or(a.Limits.MaxUpsertBytes, defaultUpsertBytes) }
 
 func (f *upsertFlags) upsert(ctx context.Context, l *load) error {
 	if err := f.chooseKey(l); err != nil {
