@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/extensions"
 
 	"github.com/deltaskip/deltaskip"
@@ -265,16 +266,23 @@ func TestChangeData(t *testing.T) {
 	}
 }
 
-func TestVariantsAreKeptOrErased(t *testing.T) {
+func TestVariantsAreKeptCopiedOrErased(t *testing.T) {
 	ctx := t.Context()
 	v := arrow.Field{Name: "v", Type: extensions.NewDefaultVariantType(), Nullable: true}
 	n := arrow.Field{Name: "n", Type: arrow.PrimitiveTypes.Int32, Nullable: true}
 	s := arrow.Field{Name: "s", Type: arrow.StructOf(n, v), Nullable: true}
 	table, _ := newTableOf(t, arrow.NewSchema([]arrow.Field{v, s}, nil), nil, `{"v":[1],"s":{"n":1,"v":{"a":2}}}`)
-	for _, set := range []string{"v = 1", "v = s.v", "s = s"} {
+	for _, set := range []string{"v = 1", "v = coalesce(v, s.v)"} {
 		_, err := table.UpdateExpr(ctx, "true", deltaskip.Assign(set))
 		if err == nil || !strings.Contains(err.Error(), "variant") {
 			t.Errorf("%s: the error is %v", set, err)
+		}
+	}
+	must(table.UpdateExpr(ctx, "true", deltaskip.Assign("v = s.v, s = s")))
+	for batch, err := range table.Scan(ctx, deltaskip.Query{}) {
+		copied := must(batch, err).Column(0)
+		if original := batch.Column(1).(*array.Struct).Field(1); !array.Equal(copied, original) {
+			t.Errorf("the copy is %v, want %v", copied, original)
 		}
 	}
 	must(table.UpdateExpr(ctx, "true", deltaskip.Assign("v = NULL, s.n = if(v IS NULL, 0, 2)")))
