@@ -75,7 +75,8 @@ func (x *execution) changeDataOfFiles(ctx context.Context, files []File, feed *f
 		switch e := x.edits[f.Key()]; {
 		case e.outcome == fileUntouched:
 		case e.updated != nil:
-			sources = append(sources, feedSource{f.Add, e.updated, typePreimage}, feedSource{f.Add, e.dropped, typeDelete})
+			sources = append(sources, feedSource{f.Add, e.updated, typePreimage})
+			sources = append(sources, feedSource{f.Add, e.dropped, typeDelete})
 		case e.replacedRows > 0:
 			sources = append(sources, e.source(f, typePreimage))
 		default:

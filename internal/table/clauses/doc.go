@@ -1,6 +1,6 @@
 // Package clauses decides what a MERGE does to rows. It works on columns, and knows no files or commits.
 //
-//	statement ── Compile ──► Merge: the source, hashed by the equalities of ON (join.go), and a List for each kind of row
+//	statement ── Compile ──► Merge: the source, hashed by its keys (join.go), and a List for each kind of row
 //	                           │
 //	                           ├── Reads (reads.go)   which rows of the target it has to see
 //	target rows ──────────────►├── Decide (match.go)  their source rows, and the clause for each

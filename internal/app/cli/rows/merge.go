@@ -181,8 +181,8 @@ func (m *merging) askAndMerge(ctx context.Context) (live.ChangeResult, error) {
 			return done, err
 		}
 		m.Notes(func(w *bufio.Writer) {
-			base.Wrap(w, 0, 0, "Nothing was merged: the numbers of rows have changed. To merge into whatever the table "+
-				"has at the time of the commit, add --yes.")
+			base.Wrap(w, 0, 0, "Nothing was merged: the numbers of rows have changed. To merge into whatever the "+
+				"table has at the time of the commit, add --yes.")
 		})
 	}
 }
