@@ -139,8 +139,7 @@ func (m *merge) readOldRows(
 	}
 	defer leave()
 	mayKeep := m.mayKeepRows()
-	mayLose := len(m.guarded) > 0 && !v.appendOnly() // such a table refuses to replace a row in any case
-	old := found.rows                                // the old rows that are still unread
+	old := found.rows // the old rows that are still unread
 	if v.tracksRows() || len(m.inherited) > 0 {
 		found.kept = make([]keptRow, 0, len(old))
 	}
@@ -160,14 +159,15 @@ func (m *merge) readOldRows(
 			m.own(values)
 			m.mu.Unlock()
 		}
+		guarded := m.guardedValues(rows.RecordBatch)
 		for i := range old[:n] {
 			r := &old[i]
 			at := place{rows.RecordBatch, i}
 			if mayKeep {
 				r.deletedBy = m.deleterOf(r.Key, at)
 			}
-			if r.deletedBy != noStep && mayLose {
-				if err := m.checkOldRow(r, at); err != nil {
+			if r.deletedBy != noStep && guarded != nil {
+				if err := m.checkOldRow(r, at, guarded); err != nil {
 					return err
 				}
 			}

@@ -125,17 +125,40 @@ func (m *merge) noteGuarded(one *member) {
 	}
 }
 
-// checkLoss returns an error if step s erases a value of a row that it replaces. fieldOf returns where that row has its
-// value of a column or field.
-func (m *merge) checkLoss(s *step, fieldOf func(fieldPath) place) error {
+// guardedValues returns the guarded columns of some old rows, by their positions in the stored form. It leaves out
+// those that have only NULLs, and returns nil if none is left. Statistics may be false, so it asks only the rows.
+func (m *merge) guardedValues(old arrow.RecordBatch) (columns []arrow.Array) {
+	if m.view.appendOnly() { // such a table refuses to replace a row in any case
+		return nil
+	}
+	all := m.view.Files.ArrowSchema()
+	for _, name := range m.guarded {
+		values := place{batch: old}.column(name)
+		if values.NullN() == values.Len() {
+			continue
+		}
+		if columns == nil {
+			columns = make([]arrow.Array, all.NumFields())
+		}
+		columns[all.FieldIndices(name)[0]] = values
+	}
+	return columns
+}
+
+// checkLoss returns an error if step s erases a value of a row that it replaces. columnOf returns the column in which
+// that row has its value of a column or field, or one without an array if that is NULL.
+func (m *merge) checkLoss(s *step, columnOf func(fieldPath) value) error {
 	one := m.members[s.member]
 	for i := range one.guards {
 		g := &one.guards[i]
 		if !g.mayLack(int(s.row)) || m.inherits(s, g.at) {
 			continue
 		}
-		at := fieldOf(g.at)
-		old := value{g.at.in(at.column(m.rows.ColumnName(g.at[0]))), at.row}
+		old := columnOf(g.at)
+		if old.array == nil {
+			continue
+		}
+		old.array = g.at.in(old.array)
 		next := value{g.at.in(m.rows.Column(g.at[0])), int(s.stored)}
 		if path := g.lost(old, next, int(s.row)); path != "" {
 			return lossError(int(s.row), path, g.advice)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 )
 
@@ -41,8 +43,8 @@ func (m *merge) refuse(one *member, loss error) error {
 }
 
 // checkOldRow checks the steps of a key against a stored row, whose values are at old. A refused step leaves the row
-// to the next one.
-func (m *merge) checkOldRow(r *oldRow, old place) error {
+// to the next one. guarded is the result of guardedValues for the row's batch.
+func (m *merge) checkOldRow(r *oldRow, old place, guarded []arrow.Array) error {
 	valueOf := func(int) place { return old }
 	first := r.deletedBy
 	r.deletedBy = noStep
@@ -53,7 +55,7 @@ func (m *merge) checkOldRow(r *oldRow, old place) error {
 		}
 		var loss error
 		if !m.deletesRow(step, valueOf) {
-			loss = m.checkLoss(step, func(fieldPath) place { return old })
+			loss = m.checkLoss(step, func(path fieldPath) value { return value{guarded[path[0]], old.row} })
 		}
 		switch {
 		case loss == nil:
@@ -84,7 +86,11 @@ func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
 		if m.keeps(s, valueOf) || !isOwn && (m.view.appendOnly() || m.deletesRow(s, valueOf)) {
 			continue
 		}
-		if err := m.checkLoss(s, func(path fieldPath) place { return m.fieldOf(o, r.step, path) }); err != nil {
+		columnOf := func(path fieldPath) value {
+			at := m.fieldOf(o, r.step, path)
+			return value{at.column(m.rows.ColumnName(path[0])), at.row}
+		}
+		if err := m.checkLoss(s, columnOf); err != nil {
 			return err
 		}
 	}
