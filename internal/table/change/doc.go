@@ -17,21 +17,21 @@
 //
 // To follow an upsert from the call to the commit, read:
 //
-//	queue.go    Queue.Upsert      calls that wait together become a group, in package internal/run/gather
-//	upsert.go   mergeAll          the group becomes one execution; its first attempt makes the Work, by planFor
-//	merge.go    merge.prepare     rows pass the table's rules, and keys are collected (member.go); again if the
-//	                              table's definition changes
-//	run.go      attempt           one attempt: begin, search, write, commit
-//	            merge.find        the old rows with the keys (merge_find.go, package internal/data/keys)
-//	            merge.checkLoss   they must lose no value that the batch says nothing about (merge_missing.go)
-//	            merge.refuse      a group goes on without the calls that would lose one (merge_refuse.go)
-//	            merge.settle      the new rows that are left (merge_play.go)
-//	            finishDrafts      they inherit values of the old rows, if asked to (merge_inherit.go)
-//	            checkMatches      each new row has replaced only the row that it names (merge_match.go)
-//	edit.go     editFile          a file is marked, rewritten or removed
-//	place.go    rewritePostponed  large files are rewritten with the new rows in the places of the old ones
-//	actions.go  actions           what the commit says
-//	run.go      commit            live.Call.Commit, live.State.Commit, conflict.GroupCommitter.Commit
+//	queue.go        Queue.Upsert      calls that wait together become a group, in package internal/run/gather
+//	upsert.go       upsertAll         the group becomes one execution; its first attempt makes the Work, by planFor
+//	upsert_work.go  upsert.prepare    rows pass the table's rules, and keys are collected (member.go); again if the
+//	                                  table's definition changes
+//	run.go          attempt           one attempt: begin, search, write, commit
+//	                upsert.find       the old rows with the keys (upsert_find.go, package internal/data/keys)
+//	                upsert.checkLoss  they must lose no value that the batch says nothing about (upsert_missing.go)
+//	                upsert.refuse     a group goes on without the calls that would lose one (upsert_refuse.go)
+//	                upsert.settle     the new rows that are left (upsert_play.go)
+//	                finishDrafts      they inherit values of the old rows, if asked to (upsert_inherit.go)
+//	                checkMatches      each new row has replaced only the row that it names (upsert_match.go)
+//	edit.go         editFile          a file is marked, rewritten or removed
+//	place.go        rewritePostponed  large files are rewritten with the new rows in the places of the old ones
+//	actions.go      actions           what the commit says
+//	run.go          commit            live.Call.Commit, live.State.Commit, conflict.GroupCommitter.Commit
 //
 // The group's transaction passes through the committer's queue, where it meets appends and compactions. It doesn't
 // linger there. With a single queue, those would have to wait for searches, and for the reruns of transactions.

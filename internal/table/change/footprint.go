@@ -71,18 +71,18 @@ func (tx *Tx) footprint() *footprint {
 // writePrint returns the keys and the new rows of an upsert or a delete by keys. The old rows would take a search.
 func (r *request) writePrint(v *View) *footprint {
 	f := &footprint{view: v}
-	_ = host.Guard(func() error { return f.addWrites(r) }) // the merge reports what is wrong with the request
+	_ = host.Guard(func() error { return f.addWrites(r) }) // the upsert reports what is wrong with the request
 	return f
 }
 
 func (f *footprint) addWrites(r *request) error {
-	m := &merge{view: f.view, mem: overlay.Memory}
-	defer m.release()
-	one, err := m.admitAlone(r)
+	u := &upsert{view: f.view, mem: overlay.Memory}
+	defer u.release()
+	one, err := u.admitAlone(r)
 	if err != nil {
 		return err
 	}
-	chosen, err := overlay.ByKeys(m.keyColumns, one.keys)
+	chosen, err := overlay.ByKeys(u.keyColumns, one.keys)
 	if err != nil {
 		return err
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A member is a request of a merge, checked against one definition of the table.
+// A member is a request of an upsert, checked against one definition of the table.
 type member struct {
 	*request
-	merge   *merge
+	upsert  *upsert
 	refused error // why the request takes no part; nil if it does
 
 	deleted *array.Boolean // the column Deleted; nil if there is none
@@ -31,34 +31,34 @@ type member struct {
 	compareText  func(a, b string) (int, error)
 	orderType    schema.Type
 	orderField   string // the table's name for it, if KeepNewer is set
-	unordered    error  // about the first two values that have no order; merge.mu guards it
+	unordered    error  // about the first two values that have no order; upsert.mu guards it
 
 	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
 	counting []int32           // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
 
-	// These say how drafts become rows (merge_inherit.go).
+	// These say how drafts become rows (upsert_inherit.go).
 	kept           []gap    // the columns and fields in which rows keep the value of the row that they replace
 	computed       []gap    // the generated and identity columns that rows lack
 	keepsGenerated bool     // rows keep their generated values if they keep the sources
 	generating     []string // then, the generated columns and their sources
 	unchecked      bool     // a row breaks a rule of the table, but may never be written
 
-	// These say which rows the upsert may replace (merge_match.go).
+	// These say which rows the upsert may replace (upsert_match.go).
 	checksMatches bool
 	otherKeys     []otherKey
 
-	// These say which values of replaced rows the upsert must not erase (merge_missing.go).
+	// These say which values of replaced rows the upsert must not erase (upsert_missing.go).
 	guards     []guard
 	superseded []supersededRow
 	opaque     []string // the columns whose types Arrow lacks, quoted
 	lastDelete []int32  // by row: the newest row of the batch that deletes the same key, or noRow
 }
 
-// admit checks the request, adds its keys to those of the merge, and converts its rows.
+// admit checks the request, adds its keys to those of the upsert, and converts its rows.
 func (m *member) admit() error {
-	if m.kind == deleteKeys && m.merge.view.appendOnly() {
+	if m.kind == deleteKeys && m.upsert.view.appendOnly() {
 		return ErrAppendOnly
 	}
 	if err := errors.Join(m.findDeleted(), m.findOrder()); err != nil {
@@ -69,8 +69,8 @@ func (m *member) admit() error {
 		return err
 	}
 	m.keys = values
-	m.keyOf = m.merge.keys.Add(values)
-	given := m.withoutInstructions(m.merge.view.Schema)
+	m.keyOf = m.upsert.keys.Add(values)
+	given := m.withoutInstructions(m.upsert.view.Schema)
 	defer given.Release()
 	m.findMissing(given)
 	if err := cmp.Or(m.findInherited(given), m.findOtherKeys()); err != nil {
@@ -109,10 +109,10 @@ func (m *member) plainColumn(batch arrow.RecordBatch, name string) (arrow.Array,
 	if err != nil {
 		return nil, err
 	}
-	if a, err = datacolumn.Plain(a, m.merge.mem); err != nil {
+	if a, err = datacolumn.Plain(a, m.upsert.mem); err != nil {
 		return nil, fmt.Errorf("column %s: %w", name, err)
 	}
-	m.merge.own(a)
+	m.upsert.own(a)
 	return a, nil
 }
 
@@ -137,11 +137,11 @@ func (m *member) storedForm(c *schema.Column, values arrow.Array) (arrow.Array, 
 	s := arrow.NewSchema([]arrow.Field{{Name: c.Field.Name, Type: values.DataType(), Nullable: true}}, nil)
 	batch := array.NewRecordBatch(s, []arrow.Array{values}, int64(values.Len()))
 	defer batch.Release()
-	stored, err := m.merge.view.Files.Convert(batch, m.merge.mem)
+	stored, err := m.upsert.view.Files.Convert(batch, m.upsert.mem)
 	if err != nil {
 		return nil, err
 	}
-	m.merge.own(stored)
+	m.upsert.own(stored)
 	if stored.NumCols() != 1 {
 		return nil, fmt.Errorf("%w: column %s is %s", ErrKeyType, c, c.Type)
 	}
@@ -150,7 +150,7 @@ func (m *member) storedForm(c *schema.Column, values arrow.Array) (arrow.Array, 
 
 // keyValues returns the key columns of a batch in their stored form. For example, an empty partition value is NULL.
 func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err error) {
-	for _, c := range m.merge.keyColumns {
+	for _, c := range m.upsert.keyColumns {
 		given, err := m.plainColumn(batch, c.Field.Name)
 		if err != nil {
 			return nil, err
@@ -162,11 +162,11 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		if misfit != nil {
 			stored = given
 		}
-		converted, err := keys.Convert(stored, c.Type, m.merge.mem)
+		converted, err := keys.Convert(stored, c.Type, m.upsert.mem)
 		if err != nil {
 			return nil, fmt.Errorf("key column %s: %w", c, err)
 		}
-		m.merge.own(converted)
+		m.upsert.own(converted)
 		if misfit != nil && m.kind != deleteKeys { // for a delete, a key that can't be stored just equals no row
 			return nil, misfit
 		}
@@ -190,7 +190,7 @@ func (m *member) chooseRows() error {
 	if m.kind == existingRows {
 		return nil
 	}
-	latest := m.merge.borrowRowsByKey()
+	latest := m.upsert.borrowRowsByKey()
 	defer latest.clear(m.keyOf)
 	repeats := false
 	for row, key := range m.keyOf {
@@ -237,17 +237,17 @@ func (m *member) dropSuperseded(latest rowsByKey) {
 	})
 }
 
-// rowsByKey has a row of one member's batch for each key of a merge, or noRow.
+// rowsByKey has a row of one member's batch for each key of an upsert, or noRow.
 type rowsByKey []int32
 
 // borrowRowsByKey returns a list without rows, which the caller clears afterwards. All members use the same memory, so
 // the work of each depends only on its own rows.
-func (m *merge) borrowRowsByKey() rowsByKey {
-	m.spare = slices.Grow(m.spare, m.keys.Len()-len(m.spare))
-	for len(m.spare) < m.keys.Len() {
-		m.spare = append(m.spare, noRow)
+func (u *upsert) borrowRowsByKey() rowsByKey {
+	u.spare = slices.Grow(u.spare, u.keys.Len()-len(u.spare))
+	for len(u.spare) < u.keys.Len() {
+		u.spare = append(u.spare, noRow)
 	}
-	return m.spare
+	return u.spare
 }
 
 // clear removes the rows of some keys.
@@ -294,17 +294,17 @@ func (m *member) conform(given arrow.RecordBatch) error {
 	if len(written) == 0 {
 		return nil
 	}
-	table, err := m.merge.view.forInserts()
+	table, err := m.upsert.view.forInserts()
 	if err != nil {
 		return err
 	}
-	chosen, err := takeRows(given, written, m.merge.mem)
+	chosen, err := takeRows(given, written, m.upsert.mem)
 	if err != nil {
 		return err
 	}
 	defer chosen.Release()
 	if !m.hasDrafts() {
-		m.stored, err = table.Conform(chosen, m.merge.mem)
+		m.stored, err = table.Conform(chosen, m.upsert.mem)
 		// With these options, the table's rows decide which rows are written. Only those have to pass.
 		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer)
 	}
@@ -312,12 +312,12 @@ func (m *member) conform(given arrow.RecordBatch) error {
 		m.generating = table.GeneratedAndSources()
 	}
 	if m.hasDrafts() {
-		m.stored, err = table.Draft(chosen, m.merge.mem)
+		m.stored, err = table.Draft(chosen, m.upsert.mem)
 	}
 	if err != nil {
 		return inRows(err, written)
 	}
-	m.merge.own(m.stored)
+	m.upsert.own(m.stored)
 	return m.checkSuperseded(table, given, written)
 }
 

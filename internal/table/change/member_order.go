@@ -26,14 +26,14 @@ func (m *member) findOrder() (err error) {
 		return err
 	}
 	if m.compareText = m.o.CompareText; m.compareText == nil {
-		m.compareText = OrderOfTexts(m.o.OrderBy, m.merge.view.Txn.Env.Zone)
+		m.compareText = OrderOfTexts(m.o.OrderBy, m.upsert.view.Txn.Env.Zone)
 	}
 	if !m.o.EraseMissing { // which says that a missing value is NULL
 		m.withoutOrder = datacolumn.Missing(m.order)
 	}
 	switch {
 	case m.o.KeepNewer:
-		c, err := m.merge.view.Schema.Lookup(m.o.OrderBy)
+		c, err := m.upsert.view.Schema.Lookup(m.o.OrderBy)
 		if err == nil {
 			m.orderField, m.orderType = c.Field.Name, c.Type
 			m.order, err = m.storedForm(c, m.order)
@@ -52,10 +52,10 @@ func (m *member) findOrder() (err error) {
 		}
 		m.orderType = fields[0].Type
 	}
-	if m.order, err = keys.Convert(m.order, m.orderType, m.merge.mem); err != nil {
+	if m.order, err = keys.Convert(m.order, m.orderType, m.upsert.mem); err != nil {
 		return fmt.Errorf("OrderBy: %w", err)
 	}
-	m.merge.own(m.order)
+	m.upsert.own(m.order)
 	return nil
 }
 
@@ -131,8 +131,8 @@ func OrderOfTexts(column string, zone *time.Location) func(a, b string) (int, er
 
 // refuseOrder notes why a row can't be ordered, unless an earlier one couldn't.
 func (m *member) refuseOrder(row int, reason string) {
-	m.merge.mu.Lock()
-	defer m.merge.mu.Unlock()
+	m.upsert.mu.Lock()
+	defer m.upsert.mu.Unlock()
 	if m.unordered == nil {
 		m.unordered = m.keyError(row, reason)
 	}

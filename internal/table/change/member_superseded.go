@@ -31,12 +31,12 @@ func (m *member) checkSuperseded(table *datafile.Table, given arrow.RecordBatch,
 	for i, s := range m.superseded {
 		rows[i] = s.row
 	}
-	chosen, err := takeRows(given, rows, m.merge.mem)
+	chosen, err := takeRows(given, rows, m.upsert.mem)
 	if err != nil {
 		return err
 	}
 	defer chosen.Release()
-	older, err := table.Draft(chosen, m.merge.mem)
+	older, err := table.Draft(chosen, m.upsert.mem)
 	if err != nil {
 		return inRows(err, rows)
 	}
@@ -62,7 +62,7 @@ func (m *member) findLastDeletes() {
 	if len(m.guards) == 0 || m.deleted == nil {
 		return
 	}
-	last := m.merge.borrowRowsByKey()
+	last := m.upsert.borrowRowsByKey()
 	defer last.clear(m.keyOf)
 	for row, key := range m.keyOf {
 		if key == keys.None || !m.deletes(row) {

@@ -237,7 +237,7 @@ func (c *modelCall) replacing(i int, old modelRow) row {
 }
 
 func (c *modelCall) failedWith(refusals []string) bool {
-	return c.err != nil && slices.ContainsFunc(refusals, func(r string) bool { return strings.Contains(c.err.Error(), r) })
+	return slices.ContainsFunc(refusals, func(r string) bool { return strings.Contains(fmt.Sprint(c.err), r) })
 }
 
 // check compares the answer of the call with the model's, and returns the rows after it.

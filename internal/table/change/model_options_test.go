@@ -82,7 +82,8 @@ func randomTable(t *testing.T, random *rand.Rand) (*deltaskip.Table, model) {
 		time.Sleep(trip)
 		return nil
 	})
-	table, err := deltaskip.Create(t.Context(), store, first.batch(t).Schema(), d, deltaskip.Options{NoMaintenance: true})
+	o := deltaskip.Options{NoMaintenance: true}
+	table, err := deltaskip.Create(t.Context(), store, first.batch(t).Schema(), d, o)
 	if err != nil {
 		t.Fatal(err)
 	}

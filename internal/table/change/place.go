@@ -13,21 +13,21 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// Without deletion vectors, a merge rewrites each file in which it replaces a row. If the new rows take the places of
+// Without deletion vectors, an upsert rewrites each file in which it replaces a row. If the new rows take the places of
 // the old ones, most columns of the file often stay as they are, and are copied as bytes. Which new row updates an old
 // one is known only after all files were searched, so rewriting a large file is postponed until then.
 //
 //	search ──► settle ──► place ──┬─► rewritePostponed   each file, with the rows that are placed in it
 //	                              └─► Rest               the other new rows
 //
-// Placing only decides which file has a new row. The outcome of the merge, and so its counts and its change data, stay
+// Placing only decides which file has a new row. The outcome of the upsert, and so its counts and its change data, stay
 // the same (invariant 9).
 
-// mayPlace reports whether the merge may write new rows to the places of old ones. Row ids would need columns of their
+// mayPlace reports whether the upsert may write new rows to the places of old ones. Row ids would need columns of their
 // own, and a transaction has to keep new rows apart from copies.
-func (m *merge) mayPlace() bool {
-	return m.rows != nil && m.view.sandbox == nil && !m.view.tracksRows() &&
-		!m.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
+func (u *upsert) mayPlace() bool {
+	return u.rows != nil && u.view.sandbox == nil && !u.view.tracksRows() &&
+		!u.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
 // choosePlacing lets the new rows wait for the search if a file is large enough to gain by it.
@@ -57,14 +57,14 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 	if !x.places() {
 		return nil
 	}
-	m := x.work.placer
-	successors := m.successors()
+	u := x.work.placer
+	successors := u.successors()
 	for _, f := range files {
 		e := x.edits[f.Key()]
 		if !e.postponed {
 			continue
 		}
-		placed := m.placeIn(f, successors)
+		placed := u.placeIn(f, successors)
 		if e.copies == nil || !slices.Equal(placed, e.placed) {
 			postponed = append(postponed, postponedFile{f, e, e.copies != nil})
 			x.discard(e.copies)
@@ -76,17 +76,17 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 
 // successors returns for each key the step whose row updates its old row. If a key has no such row, or several old
 // rows, the element is noStep. So the values of a successor depend on no file but that of its old row.
-func (m *merge) successors() []int32 {
+func (u *upsert) successors() []int32 {
 	const several = 2
-	oldRows := make([]uint8, len(m.firstStep))
-	for _, file := range m.outcome.old.files {
+	oldRows := make([]uint8, len(u.firstStep))
+	for _, file := range u.outcome.old.files {
 		for _, r := range file.rows {
 			oldRows[r.Key] = min(oldRows[r.Key]+1, several)
 		}
 	}
-	successors := slices.Repeat([]int32{noStep}, len(m.firstStep))
-	for _, r := range m.outcome.newRows {
-		if key := m.steps[r.step].key; r.updates != noRow && oldRows[key] == 1 {
+	successors := slices.Repeat([]int32{noStep}, len(u.firstStep))
+	for _, r := range u.outcome.newRows {
+		if key := u.steps[r.step].key; r.updates != noRow && oldRows[key] == 1 {
 			successors[key] = r.step
 		}
 	}
@@ -95,8 +95,8 @@ func (m *merge) successors() []int32 {
 
 // placeIn returns the successors of the rows that a file loses, in the file's order, and takes them from Rest. It
 // returns nil unless each of these rows has a successor in the same partition.
-func (m *merge) placeIn(f File, successors []int32) (placed []int32) {
-	old := m.found[f.Key()].rows
+func (u *upsert) placeIn(f File, successors []int32) (placed []int32) {
+	old := u.found[f.Key()].rows
 	placed = make([]int32, 0, len(old))
 	for _, r := range old {
 		if r.deletedBy != noStep {
@@ -106,35 +106,35 @@ func (m *merge) placeIn(f File, successors []int32) (placed []int32) {
 	if len(placed) == 0 || slices.Contains(placed, noStep) {
 		return nil
 	}
-	for _, name := range m.view.Schema.PartitionColumns {
-		if !m.inPartition(f, name, placed) {
+	for _, name := range u.view.Schema.PartitionColumns {
+		if !u.inPartition(f, name, placed) {
 			return nil
 		}
 	}
-	if m.outcome.placed == nil {
-		m.outcome.placed = make([]bool, len(m.steps))
+	if u.outcome.placed == nil {
+		u.outcome.placed = make([]bool, len(u.steps))
 	}
 	for _, step := range placed {
-		m.outcome.placed[step] = true
+		u.outcome.placed[step] = true
 	}
 	return placed
 }
 
 // inPartition reports whether the rows of some steps have a file's value of a partition column. In doubt, they don't.
-func (m *merge) inPartition(f File, name string, steps []int32) bool {
-	c, err := m.view.Schema.Lookup(name)
+func (u *upsert) inPartition(f File, name string, steps []int32) bool {
+	c, err := u.view.Schema.Lookup(name)
 	if err != nil {
 		return false
 	}
-	value, upper, err := datacolumn.PartitionValue(m.view.Schema, c, f.PartitionValues, m.view.Zone, m.mem)
+	value, upper, err := datacolumn.PartitionValue(u.view.Schema, c, f.PartitionValues, u.view.Zone, u.mem)
 	defer datacolumn.Release([]arrow.Array{value, upper})
-	at := m.outcome.rows.Schema().FieldIndices(c.Field.Name)
+	at := u.outcome.rows.Schema().FieldIndices(c.Field.Name)
 	if err != nil || upper != nil || len(at) != 1 {
 		return false
 	}
-	values := m.outcome.rows.Column(at[0])
+	values := u.outcome.rows.Column(at[0])
 	return arrow.TypeEqual(value.DataType(), values.DataType()) && !slices.ContainsFunc(steps, func(step int32) bool {
-		return !datacolumn.SameValue(value, 0, values, m.position(m.outcome, step))
+		return !datacolumn.SameValue(value, 0, values, u.position(u.outcome, step))
 	})
 }
 
@@ -155,24 +155,24 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 // copyWithPlaced writes the rows of a file that stay, and the new rows that are placed in it. If the file can't be
 // patched, the new rows come last.
 func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
-	m := x.work.placer
+	u := x.work.placer
 	positions := make([]int, len(e.placed))
 	for i, step := range e.placed {
-		positions[i] = m.position(m.outcome, step)
+		positions[i] = u.position(u.outcome, step)
 	}
-	taken, err := takeRows(m.outcome.rows, positions, m.mem)
+	taken, err := takeRows(u.outcome.rows, positions, u.mem)
 	if err != nil {
 		return err
 	}
 	defer taken.Release()
-	batch, err := x.view.Files.Conform(taken, m.mem) // it restores the table's schema
+	batch, err := x.view.Files.Conform(taken, u.mem) // it restores the table's schema
 	if err != nil {
 		return err
 	}
 	defer batch.Release()
 	patch := datacolumn.Patch{Positions: e.newlyDeleted, Rows: []arrow.RecordBatch{batch}}
 	for _, field := range batch.Schema().Fields() {
-		if m.mayChange(field.Name) {
+		if u.mayChange(field.Name) {
 			patch.Columns = append(patch.Columns, field.Name)
 		}
 	}
@@ -187,11 +187,11 @@ func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f Fil
 
 // mayChange reports whether a placed row may differ from its old row in a column. Equal keys differ only in the sign of
 // a zero, the bits of a NaN, or the padding of a char.
-func (m *merge) mayChange(name string) bool {
-	c, err := m.view.Schema.Lookup(name)
+func (u *upsert) mayChange(name string) bool {
+	c, err := u.view.Schema.Lookup(name)
 	if err != nil {
 		return true
 	}
 	exact := c.Type.Kind != schema.Float && c.Type.Kind != schema.Double && c.Field.Char == 0
-	return !c.Partition && !(exact && slices.Contains(m.keyColumns, c))
+	return !c.Partition && !(exact && slices.Contains(u.keyColumns, c))
 }

@@ -93,8 +93,8 @@ func (q *Queue) Close() {
 // Two upserts of different keys never conflict, even if the rows are in the same file. Of two concurrent upserts of the
 // same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
 //
-// Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and mergeAll. A call
-// that can't share a version runs mergeAlone in its own goroutine.
+// Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and upsertAll. A call
+// that can't share a version runs upsertAlone in its own goroutine.
 func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
 	r, err := upsertRequest(o, batch)
 	if err != nil {
@@ -118,7 +118,7 @@ func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
 	budget := q.target.newBudget(r.o.Options)
 	a := q.submit(ctx, r, budget)
 	if a.route != final {
-		a.Result, a.err = mergeAlone(ctx, q.target.within(budget), r)
+		a.Result, a.err = upsertAlone(ctx, q.target.within(budget), r)
 	}
 	return afterConflicts(r.conflicts, a.Result), reply(ctx, r.o.Actions, a.err)
 }
@@ -171,7 +171,7 @@ func mayShare(o Options, actions []action.Action) bool {
 		(o.Files.Allocator == nil || reflect.ValueOf(o.Files.Allocator).Comparable())
 }
 
-// An admission chooses the calls of a group: requests, which become a merge, or transactions, which become a bundle.
+// An admission chooses the calls of a group: requests, which become an upsert, or transactions, which become a bundle.
 type admission struct {
 	first       *call
 	rows, bytes int64

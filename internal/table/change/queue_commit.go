@@ -156,7 +156,7 @@ func (q *Queue) sortOut(calls []*call) (left []*call) {
 
 // carryOut commits some calls as one version. Its results are like those of answers.
 func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split bool) {
-	commitAll := mergeCalls
+	commitAll := upsertCalls
 	if calls[0].t != nil {
 		commitAll = transactAll
 	}
@@ -208,13 +208,13 @@ func (q *Queue) share(calls []*call, run *groupRun) (_ context.Context, stop fun
 	})
 }
 
-// mergeCalls is [mergeAll] for the calls of a group.
-func mergeCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
+// upsertCalls is [upsertAll] for the calls of a group.
+func upsertCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
 	requests := make([]*request, len(calls))
 	for i, c := range calls {
 		requests[i] = c.request
 	}
-	answers, err := mergeAll(ctx, t, requests)
+	answers, err := upsertAll(ctx, t, requests)
 	if t.group.gaveWay { // the requests go on in smaller groups, and at last alone
 		for i, c := range calls {
 			c.budget.LoseWith(t.budget)

@@ -402,7 +402,7 @@ func (x *execution) bindReads() error {
 //	                            ├── deletion vectors ─┤
 //	                            └── change data ──────┘
 //
-// Insert, Find and Rest are the functions of the [Work]. An upsert sets them in merge.work, and settles between Find
+// Insert, Find and Rest are the functions of the [Work]. An upsert sets them in upsert.work, and settles between Find
 // and Rest which of its rows are left.
 func (x *execution) writeFiles(ctx context.Context, files []File) error {
 	changeData := func(ctx context.Context) error { return x.writeChangeData(ctx, files) }

@@ -296,14 +296,14 @@ func (v *View) selectKeys(batch arrow.RecordBatch) (*overlay.Selector, error) {
 	if batch.NumRows() > maxTxRows {
 		return nil, errNeedsFiles
 	}
-	m := &merge{view: v, mem: overlay.Memory}
-	defer m.release()
-	if err := m.findKeyColumns(r); err != nil {
+	u := &upsert{view: v, mem: overlay.Memory}
+	defer u.release()
+	if err := u.findKeyColumns(r); err != nil {
 		return nil, err
 	}
-	values, err := (&member{request: r, merge: m}).keyValues(batch)
+	values, err := (&member{request: r, upsert: u}).keyValues(batch)
 	if err != nil {
 		return nil, err
 	}
-	return overlay.ByKeys(m.keyColumns, values)
+	return overlay.ByKeys(u.keyColumns, values)
 }

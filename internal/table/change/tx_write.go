@@ -193,23 +193,23 @@ func (tx *Tx) DeleteKeys(ctx context.Context, keys arrow.RecordBatch) (Result, e
 }
 
 func (tx *Tx) writeByKeys(ctx context.Context, r *request) (Result, error) {
-	edit := func() (overlay.Edit, Result, error) { return tx.merged(ctx, r) }
-	return tx.write(ctx, edit, func(t Target) (Result, error) { return mergeAlone(ctx, t, r) })
+	edit := func() (overlay.Edit, Result, error) { return tx.upserted(ctx, r) }
+	return tx.write(ctx, edit, func(t Target) (Result, error) { return upsertAlone(ctx, t, r) })
 }
 
-// merged works out a request by a merge without files. The rows that have its keys enter the merge as a member before
-// the request, so all options mean what they mean for rows of the table.
-func (tx *Tx) merged(ctx context.Context, r *request) (e overlay.Edit, counts Result, err error) {
+// upserted works out a request without files. The rows that have its keys enter the upsert as a member before the
+// request, so all options mean what they mean for rows of the table.
+func (tx *Tx) upserted(ctx context.Context, r *request) (e overlay.Edit, counts Result, err error) {
 	if r.batch.NumRows() > maxTxRows || r.o.AddColumns || len(r.o.Actions) > 0 || r.o.Progress != nil {
 		return e, counts, errNeedsFiles
 	}
-	m := &merge{view: tx.snapshot.View, mem: overlay.Memory}
-	defer m.release()
-	one, err := m.admitAlone(r)
+	u := &upsert{view: tx.snapshot.View, mem: overlay.Memory}
+	defer u.release()
+	one, err := u.admitAlone(r)
 	if err != nil {
 		return e, counts, err
 	}
-	chosen, err := overlay.ByKeys(m.keyColumns, one.keys)
+	chosen, err := overlay.ByKeys(u.keyColumns, one.keys)
 	if err != nil {
 		return e, counts, err
 	}
@@ -217,66 +217,66 @@ func (tx *Tx) merged(ctx context.Context, r *request) (e overlay.Edit, counts Re
 	if err != nil {
 		return e, counts, err
 	}
-	if err := m.playOn(old, one); err != nil {
+	if err := u.playOn(old, one); err != nil {
 		return e, counts, err
 	}
-	if e, err = m.edit(chosen, old, &tx.room); err != nil {
+	if e, err = u.edit(chosen, old, &tx.room); err != nil {
 		return e, counts, err
 	}
-	c := m.outcome.counts[slices.Index(m.members, one)]
+	c := u.outcome.counts[slices.Index(u.members, one)]
 	return e, Result{RowsDeleted: c.deleted, RowsInserted: c.inserted, RowsUpdated: c.updated}, nil
 }
 
-// admitAlone gives a new merge the keys of its only request, and returns the request as a member for playOn.
-func (m *merge) admitAlone(r *request) (*member, error) {
-	if err := m.findKeyColumns(r); err != nil {
+// admitAlone gives a new upsert the keys of its only request, and returns the request as a member for playOn.
+func (u *upsert) admitAlone(r *request) (*member, error) {
+	if err := u.findKeyColumns(r); err != nil {
 		return nil, err
 	}
-	m.keys = keys.NewSet(m.keyColumns, int(r.batch.NumRows()))
-	one := &member{request: r, merge: m}
+	u.keys = keys.NewSet(u.keyColumns, int(r.batch.NumRows()))
+	one := &member{request: r, upsert: u}
 	return one, one.admit()
 }
 
 // playOn computes the outcome of one member on rows in memory. These rows become a member before it.
-func (m *merge) playOn(old []*overlay.Row, one *member) error {
+func (u *upsert) playOn(old []*overlay.Row, one *member) error {
 	if len(old) > 0 {
-		batch, err := overlay.Batch(m.view.Files.ArrowSchema(), old, overlay.Memory)
+		batch, err := overlay.Batch(u.view.Files.ArrowSchema(), old, overlay.Memory)
 		if err != nil {
 			return err
 		}
-		before := &member{request: &request{kind: existingRows, batch: batch}, merge: m, stored: batch}
+		before := &member{request: &request{kind: existingRows, batch: batch}, upsert: u, stored: batch}
 		if err := before.chooseRows(); err != nil {
 			return err
 		}
-		m.members = append(m.members, before)
+		u.members = append(u.members, before)
 	}
-	m.members = append(m.members, one)
-	if err := m.chainSteps(); err != nil {
+	u.members = append(u.members, one)
+	if err := u.chainSteps(); err != nil {
 		return err
 	}
-	if err := m.joinRows(); err != nil {
+	if err := u.joinRows(); err != nil {
 		return err
 	}
-	settled, err := m.settle(nil)
-	if settled.refusesDuplicates && m.view.Txn.MayHaveStrays() { // see doubtDuplicates
+	settled, err := u.settle(nil)
+	if settled.refusesDuplicates && u.view.Txn.MayHaveStrays() { // see doubtDuplicates
 		return errNeedsFiles
 	}
 	return err
 }
 
 // oldRowOf returns the row in memory that a step of playOn stands for, or nil if the step belongs to the request.
-func (m *merge) oldRowOf(step int32, old []*overlay.Row) *overlay.Row {
-	s := m.steps[step]
-	if m.members[s.member].kind != existingRows {
+func (u *upsert) oldRowOf(step int32, old []*overlay.Row) *overlay.Row {
+	s := u.steps[step]
+	if u.members[s.member].kind != existingRows {
 		return nil
 	}
 	return old[s.row]
 }
 
 // oldRowReplacedBy returns the row in memory whose place a step takes, directly or through earlier steps, or nil.
-func (m *merge) oldRowReplacedBy(step int32, old []*overlay.Row) *overlay.Row {
-	for s := step; s != noStep; s = m.outcome.replaced[s].step {
-		if row := m.oldRowOf(s, old); row != nil {
+func (u *upsert) oldRowReplacedBy(step int32, old []*overlay.Row) *overlay.Row {
+	for s := step; s != noStep; s = u.outcome.replaced[s].step {
+		if row := u.oldRowOf(s, old); row != nil {
 			return row
 		}
 	}
@@ -284,11 +284,11 @@ func (m *merge) oldRowReplacedBy(step int32, old []*overlay.Row) *overlay.Row {
 }
 
 // edit returns the outcome of playOn as an edit.
-func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (e overlay.Edit, err error) {
+func (u *upsert) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (e overlay.Edit, err error) {
 	var staying []*overlay.Row
 	var written []newRow // by the request
-	for _, r := range m.outcome.newRows {
-		if row := m.oldRowOf(r.step, old); row != nil {
+	for _, r := range u.outcome.newRows {
+		if row := u.oldRowOf(r.step, old); row != nil {
 			staying = append(staying, row)
 		} else {
 			written = append(written, r)
@@ -306,7 +306,7 @@ func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (
 	if len(written) == 0 {
 		return e, nil
 	}
-	batch, err := m.take(m.outcome, written)
+	batch, err := u.take(u.outcome, written)
 	if err != nil {
 		return e, err
 	}
@@ -315,7 +315,7 @@ func (m *merge) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (
 		return e, err
 	}
 	for i, r := range written {
-		if row := m.oldRowReplacedBy(r.step, old); row != nil {
+		if row := u.oldRowReplacedBy(r.step, old); row != nil {
 			e.New[i].Origin = row.Origin
 		}
 	}

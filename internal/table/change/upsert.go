@@ -77,36 +77,36 @@ func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
 	return newRequest(deleteKeys, UpsertOptions{Keys: names, InsertNullKeys: true, Options: o}, keys)
 }
 
-func mergeAlone(ctx context.Context, t Target, r *request) (Result, error) {
-	answers, _ := mergeAll(ctx, t, []*request{r})
+func upsertAlone(ctx context.Context, t Target, r *request) (Result, error) {
+	answers, _ := upsertAll(ctx, t, []*request{r})
 	return answers[0].Result, answers[0].err
 }
 
-// mergeAll commits requests as one version, with the result of running them in order. They have the same key columns
+// upsertAll commits requests as one version, with the result of running them in order. They have the same key columns
 // and [Options]. A request whose rows don't fit the table fails alone. The error is that of the commit as a whole,
 // which is also in the answers, unless it is errLosses.
-func mergeAll(ctx context.Context, t Target, requests []*request) (answers []answer, err error) {
-	var m *merge
+func upsertAll(ctx context.Context, t Target, requests []*request) (answers []answer, err error) {
+	var u *upsert
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
 			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, host.Recovered(v))
-			answers = m.answers(len(requests), Result{}, err)
+			answers = u.answers(len(requests), Result{}, err)
 		}
-		m.release()
+		u.release()
 	}()
 	first := requests[0]
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
 	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
-		m.release()
-		m = &merge{view: v}
-		if err := host.Guard(func() error { return m.prepare(requests) }); err != nil {
+		u.release()
+		u = &upsert{view: v}
+		if err := host.Guard(func() error { return u.prepare(requests) }); err != nil {
 			return Work{}, err
 		}
-		return m.work(), nil
+		return u.work(), nil
 	}
 	if t.group != nil {
-		t.group.answersAfter = func(err error) []answer { return m.answers(len(requests), Result{}, err) }
+		t.group.answersAfter = func(err error) []answer { return u.answers(len(requests), Result{}, err) }
 	}
 	result, err := x.run(ctx, func(ctx context.Context) error {
 		defer x.holdBackAppends(ctx)()
@@ -119,7 +119,7 @@ func mergeAll(ctx context.Context, t Target, requests []*request) (answers []ans
 	if isAboutRow(err) { // the counts are those of the search, but no row has changed
 		result = Result{Attempts: result.Attempts, Conflicts: result.Conflicts}
 	}
-	return m.answers(len(requests), result, err), err
+	return u.answers(len(requests), result, err), err
 }
 
 // isAboutRow reports whether an error refuses a row or its key.

@@ -59,7 +59,7 @@ type Work struct {
 	changeData func(ctx context.Context, files []File, feed *feedWriter) error
 	findRow    conflict.RowFinder
 	// placer can write new rows in the places of old ones (place.go); nil means that nothing can.
-	placer *merge
+	placer *upsert
 }
 
 // An updater is like a finder. Its replacements have passed the table's rules, and it waits until they have room.

@@ -8,7 +8,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 )
 
-// An outcome is the effect of a merge on the rows that were found.
+// An outcome is the effect of an upsert on the rows that were found.
 type outcome struct {
 	newRows  []newRow      // the rows that are left after all steps, in the order of their steps
 	counts   []rowCounts   // by member, as if each had been committed by itself
@@ -21,7 +21,7 @@ type outcome struct {
 	old    foundRows // the rows of the table that have a key
 	placed []bool    // by step: its row is written with the file of the row that it updates; nil if none is
 
-	rows     arrow.RecordBatch // merge.rows, and after them the finished drafts
+	rows     arrow.RecordBatch // upsert.rows, and after them the finished drafts
 	finished []uint32          // by step: the position of its finished draft in rows, or 0; nil without drafts
 }
 
@@ -44,59 +44,59 @@ type newRow struct {
 type rowCounts struct{ deleted, inserted, updated int64 }
 
 // settle computes the outcome of an attempt.
-func (m *merge) settle(files []File) (s settlement, err error) {
+func (u *upsert) settle(files []File) (s settlement, err error) {
 	var old foundRows
 	for _, f := range files {
-		if err := old.add(m.found[f.Key()]); err != nil {
+		if err := old.add(u.found[f.Key()]); err != nil {
 			return s, err
 		}
 	}
-	m.outcome = m.play(old)
-	for _, one := range m.members {
+	u.outcome = u.play(old)
+	for _, one := range u.members {
 		if one.refused == nil && one.unordered != nil {
 			return s, one.unordered
 		}
 	}
-	if m.view.appendOnly() && slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
+	if u.view.appendOnly() && slices.ContainsFunc(u.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
 		return s, ErrAppendOnly // one member replaces the row of another
 	}
-	if err := m.settleLosses(); err != nil {
+	if err := u.settleLosses(); err != nil {
 		return s, err
 	}
-	for _, r := range m.outcome.newRows {
+	for _, r := range u.outcome.newRows {
 		if r.updates != noRow {
 			s.updated++
 		}
 	}
-	s.inserts = slices.ContainsFunc(m.outcome.counts, func(c rowCounts) bool { return c.inserted > 0 })
-	if err := m.finishDrafts(m.outcome); err != nil {
+	s.inserts = slices.ContainsFunc(u.outcome.counts, func(c rowCounts) bool { return c.inserted > 0 })
+	if err := u.finishDrafts(u.outcome); err != nil {
 		return s, err
 	}
-	s.refusesDuplicates = len(m.outcome.amongSeveral) > 0
-	return s, m.checkMatches(m.outcome)
+	s.refusesDuplicates = len(u.outcome.amongSeveral) > 0
+	return s, u.checkMatches(u.outcome)
 }
 
 // play runs the steps of each key in order, on the given rows of the table.
-func (m *merge) play(old foundRows) *outcome {
+func (u *upsert) play(old foundRows) *outcome {
 	o := &outcome{
-		counts: make([]rowCounts, len(m.members)), rows: m.rows, old: old,
-		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(m.steps)),
+		counts: make([]rowCounts, len(u.members)), rows: u.rows, old: old,
+		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(u.steps)),
 	}
-	oldUntil := m.deleteOld(o)
-	left := slices.Repeat([]newRow{{step: noStep}}, len(m.steps)) // by step
+	oldUntil := u.deleteOld(o)
+	left := slices.Repeat([]newRow{{step: noStep}}, len(u.steps)) // by step
 
 	var live []newRow // the rows that earlier steps of the key have inserted
-	for key, first := range m.firstStep {
+	for key, first := range u.firstStep {
 		live = live[:0]
-		for s := first; s != noStep; s = m.steps[s].next {
-			live = m.playStep(o, s, live, oldUntil[key])
+		for s := first; s != noStep; s = u.steps[s].next {
+			live = u.playStep(o, s, live, oldUntil[key])
 		}
 		for _, r := range live {
 			left[r.step] = r
 		}
 	}
-	for s, step := range m.steps {
-		if step.key == keys.None && step.stored != noRow && !m.members[step.member].o.UpdateOnly {
+	for s, step := range u.steps {
+		if step.key == keys.None && step.stored != noRow && !u.members[step.member].o.UpdateOnly {
 			left[s] = newRow{int32(s), noRow}
 			o.counts[step.member].inserted++
 			o.replaced[s].inserts = true
@@ -111,8 +111,8 @@ func (m *merge) play(old foundRows) *outcome {
 //
 // The rows are in no order of their keys, so most accesses miss the processor's cache. Each gets a short loop, in
 // which the processor waits for many rows at once.
-func (m *merge) deleteOld(o *outcome) (oldUntil []int32) {
-	oldUntil = make([]int32, len(m.firstStep))
+func (u *upsert) deleteOld(o *outcome) (oldUntil []int32) {
+	oldUntil = make([]int32, len(u.firstStep))
 	number := o.old.len
 	for _, file := range slices.Backward(o.old.files) { // so that the first row is noted last
 		for _, r := range slices.Backward(file.rows) {
@@ -128,26 +128,26 @@ func (m *merge) deleteOld(o *outcome) (oldUntil []int32) {
 		}
 		for _, r := range file.rows {
 			if r.deletedBy != noStep {
-				o.counts[m.memberOf(r.deletedBy)].deleted++
+				o.counts[u.memberOf(r.deletedBy)].deleted++
 			}
 		}
 	}
 	return oldUntil
 }
 
-// memberOf returns the member of a step. A large call is merged alone, so its steps needn't be loaded.
-func (m *merge) memberOf(step int32) int32 {
-	if len(m.members) == 1 {
+// memberOf returns the member of a step. A large call is carried out alone, so its steps needn't be loaded.
+func (u *upsert) memberOf(step int32) int32 {
+	if len(u.members) == 1 {
 		return 0
 	}
-	return m.steps[step].member
+	return u.steps[step].member
 }
 
 // playStep applies step s to the new rows of its key, and returns the remaining rows.
-func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []newRow {
-	step := &m.steps[s]
+func (u *upsert) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []newRow {
+	step := &u.steps[s]
 	counts := &o.counts[step.member]
-	if m.members[step.member].kind == existingRows {
+	if u.members[step.member].kind == existingRows {
 		counts.inserted++
 		return append(live, newRow{s, noRow})
 	}
@@ -155,20 +155,20 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 	replaced.counted = replaced.old != noRow
 	updates := replaced.old
 	if len(live) > 0 {
-		if err := m.checkNewRows(o, step, live); err != nil {
+		if err := u.checkNewRows(o, step, live); err != nil {
 			o.losses = append(o.losses, stepLoss{s, err})
 			return live
 		}
-		live, updates = m.replaceNewRows(o, s, live)
+		live, updates = u.replaceNewRows(o, s, live)
 	}
 	several := replaced.several || replaced.old != noRow && s < oldUntil
-	if several && m.members[step.member].checksMatches {
+	if several && u.members[step.member].checksMatches {
 		o.amongSeveral = append(o.amongSeveral, s)
 	}
 	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
 		return live
 	}
-	if m.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
+	if u.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
 		return live
 	}
 	counts.inserted++
@@ -180,21 +180,21 @@ func (m *merge) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []n
 }
 
 // replaceNewRows returns the new rows that step s leaves, and the old row whose place its own row takes, or noRow.
-func (m *merge) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRow, updates int32) {
-	step := &m.steps[s]
+func (u *upsert) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRow, updates int32) {
+	step := &u.steps[s]
 	counts := &o.counts[step.member]
 	replaced := &o.replaced[s]
 	updates = replaced.old
 	left = slices.DeleteFunc(live, func(r newRow) bool {
-		if m.members[step.member].comparesKeys() {
+		if u.members[step.member].comparesKeys() {
 			o.newMatches = append(o.newMatches, newMatch{s, r.step})
 		}
-		if m.keeps(step, func(c int) place { return m.valueOf(o, r.step, c) }) {
+		if u.keeps(step, func(c int) place { return u.valueOf(o, r.step, c) }) {
 			return false
 		}
 		replaced.several = len(live) > 1
 		earlier := &o.replaced[r.step]
-		if m.steps[r.step].member == step.member { // both count as one row
+		if u.steps[r.step].member == step.member { // both count as one row
 			counts.inserted, earlier.inserts = counts.inserted-1, false
 			if earlier.counted {
 				counts.updated, replaced.counted = counts.updated-1, true

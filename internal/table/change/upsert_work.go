@@ -26,14 +26,14 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// A merge is the [Work] of requests that become one version, for one definition of the table. One upsert is a merge
-// with one member.
+// An upsert is the [Work] of requests that become one version, for one definition of the table. Each request is one of
+// its members.
 //
 //	prepare   requests ──► members: keys and rows in their stored form ──► steps, chained by key in order of arrival
 //	find      for each row of a file that has a key: which step of its chain deletes it, if any?
 //	settle    play each chain: which new rows are left at its end, and which old row does each of them update?
 //	write     only those rows, to one file for each partition, or to the places of the old rows (place.go)
-type merge struct {
+type upsert struct {
 	view       *View
 	mem        memory.Allocator
 	owned      []interface{ Release() }
@@ -56,7 +56,7 @@ type merge struct {
 
 	mu    sync.Mutex             // guards the rest, and owned, during the search
 	found map[action.Key]oldRows // by file, over all attempts
-	// These are nil unless the merge has several requests (merge_refuse.go).
+	// These are nil unless the upsert has several requests (upsert_refuse.go).
 	refusals   map[*member]error // the members that would erase a value
 	wouldErase map[int32]error   // by step: the loss if no earlier step replaced the stored row
 }
@@ -65,7 +65,7 @@ type merge struct {
 type step struct {
 	member int32
 	row    int32 // in the member's batch
-	stored int32 // in merge.rows; noRow if the step inserts nothing
+	stored int32 // in upsert.rows; noRow if the step inserts nothing
 	key    int32 // keys.None if no other step can concern the row
 	next   int32 // the next step with this key
 }
@@ -75,32 +75,32 @@ const (
 	noStep = 1<<31 - 1 // later than every step
 )
 
-// own keeps something until the merge is released.
-func (m *merge) own(v interface{ Release() }) { m.owned = append(m.owned, v) }
+// own keeps something until the upsert is released.
+func (u *upsert) own(v interface{ Release() }) { u.owned = append(u.owned, v) }
 
-func (m *merge) release() {
-	if m == nil {
+func (u *upsert) release() {
+	if u == nil {
 		return
 	}
-	for _, v := range m.owned {
+	for _, v := range u.owned {
 		v.Release()
 	}
-	m.owned = nil
+	u.owned = nil
 }
 
 // prepare admits the requests. It only fails if none of them can be carried out.
-func (m *merge) prepare(requests []*request) error {
+func (u *upsert) prepare(requests []*request) error {
 	first := requests[0]
-	m.mem = zeroed.Allocator(first.o.Files.Allocator)
-	m.found = map[action.Key]oldRows{}
+	u.mem = zeroed.Allocator(first.o.Files.Allocator)
+	u.found = map[action.Key]oldRows{}
 	if len(requests) > 1 {
-		m.refusals = map[*member]error{}
-		m.wouldErase = map[int32]error{}
+		u.refusals = map[*member]error{}
+		u.wouldErase = map[int32]error{}
 	}
-	if err := m.findKeyColumns(first); err != nil {
+	if err := u.findKeyColumns(first); err != nil {
 		return err
 	}
-	if err := m.addColumns(requests); err != nil {
+	if err := u.addColumns(requests); err != nil {
 		return err
 	}
 	var total int64
@@ -110,90 +110,90 @@ func (m *merge) prepare(requests []*request) error {
 	if total >= noStep {
 		return fmt.Errorf("%d rows are too many for one upsert: split the batch", total)
 	}
-	m.keys = keys.NewSet(m.keyColumns, int(total))
+	u.keys = keys.NewSet(u.keyColumns, int(total))
 	for _, r := range requests {
-		one := &member{request: r, merge: m}
+		one := &member{request: r, upsert: u}
 		one.refused = host.Guard(one.admit)
-		m.members = append(m.members, one)
+		u.members = append(u.members, one)
 	}
-	if err := m.chainSteps(); err != nil {
+	if err := u.chainSteps(); err != nil {
 		return err
 	}
-	if len(m.members) > 1 && m.readsUnfinishedValues() {
+	if len(u.members) > 1 && u.readsUnfinishedValues() {
 		return errAlone
 	}
 	o := keys.SearchOptions{
-		TableID: m.view.Txn.Metadata.ID, Schema: m.view.Schema, Source: m.view.Source, Cache: m.view.table.Cache,
-		Rows: rows.Options{Allocator: m.mem, Zone: m.view.Zone, Limits: m.view.Source.Limits},
+		TableID: u.view.Txn.Metadata.ID, Schema: u.view.Schema, Source: u.view.Source, Cache: u.view.table.Cache,
+		Rows: rows.Options{Allocator: u.mem, Zone: u.view.Zone, Limits: u.view.Source.Limits},
 	}
 	o.AwaitsOpens = true
-	o.ReadsRows = len(m.compared)+len(m.inherited)+len(m.guarded) > 0 ||
-		m.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
-	m.search = keys.NewSearch(m.keys, o)
-	return m.joinRows()
+	o.ReadsRows = len(u.compared)+len(u.inherited)+len(u.guarded) > 0 ||
+		u.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
+	u.search = keys.NewSearch(u.keys, o)
+	return u.joinRows()
 }
 
 // readsUnfinishedValues reports whether a step may look at values that the drafts of other members get only at the end:
 // generated values, and the fields that structs inherit.
-func (m *merge) readsUnfinishedValues() bool {
-	computes := slices.ContainsFunc(m.members, func(one *member) bool {
+func (u *upsert) readsUnfinishedValues() bool {
+	computes := slices.ContainsFunc(u.members, func(one *member) bool {
 		return one.hasDrafts() && len(one.computed) > 0
 	})
-	keepsFields := slices.ContainsFunc(m.members, (*member).keepsFields)
-	return computes && len(m.compared) > 0 || keepsFields && len(m.compared)+len(m.guarded) > 0
+	keepsFields := slices.ContainsFunc(u.members, (*member).keepsFields)
+	return computes && len(u.compared) > 0 || keepsFields && len(u.compared)+len(u.guarded) > 0
 }
 
 // findKeyColumns looks up the key columns of a request.
-func (m *merge) findKeyColumns(r *request) error {
-	m.keyNames = r.o.Keys
-	for _, name := range m.keyNames {
-		c, err := m.view.Schema.Lookup(name)
+func (u *upsert) findKeyColumns(r *request) error {
+	u.keyNames = r.o.Keys
+	for _, name := range u.keyNames {
+		c, err := u.view.Schema.Lookup(name)
 		if err != nil {
 			if _, lacking := columnOf(r.batch, name); lacking != nil {
 				return lacking
 			}
 			return fmt.Errorf("key column: %w", err)
 		}
-		m.keyColumns = append(m.keyColumns, c)
+		u.keyColumns = append(u.keyColumns, c)
 	}
 	return nil
 }
 
-// errAlone says that requests can't be merged. The queue splits their group, as for any error that one call causes.
+// errAlone says that requests can't share a version. The queue splits their group, as for any error of one call.
 var errAlone = errors.New("a call needs a version of its own")
 
 // addColumns adds the columns that a request brings.
-func (m *merge) addColumns(requests []*request) error {
+func (u *upsert) addColumns(requests []*request) error {
 	for _, r := range requests {
 		if !r.o.AddColumns {
 			continue
 		}
-		given := r.withoutInstructions(m.view.Schema)
+		given := r.withoutInstructions(u.view.Schema)
 		defer given.Release()
-		grown, err := load.Grow(m.view.definition, given.Schema())
+		grown, err := load.Grow(u.view.definition, given.Schema())
 		switch {
-		case err == nil && grown == m.view.definition:
+		case err == nil && grown == u.view.definition:
 		case len(requests) > 1: // the calls before it must not see the columns
 			return errAlone
 		case err != nil:
 			return err
 		default:
-			m.growth = load.Changes(m.view.definition, grown)
-			return m.view.define(grown)
+			u.growth = load.Changes(u.view.definition, grown)
+			return u.view.define(grown)
 		}
 	}
 	return nil
 }
 
 // chainSteps makes a step of each row that counts, and links the steps of each key.
-func (m *merge) chainSteps() error {
+func (u *upsert) chainSteps() error {
 	rows := 0
-	for _, one := range m.members {
+	for _, one := range u.members {
 		rows += len(one.counting)
 	}
-	m.steps = make([]step, 0, rows)
+	u.steps = make([]step, 0, rows)
 	var stored int32
-	for i, one := range m.members {
+	for i, one := range u.members {
 		if one.refused != nil || len(one.counting) == 0 {
 			continue
 		}
@@ -202,7 +202,7 @@ func (m *merge) chainSteps() error {
 			if err != nil {
 				return err
 			}
-			one.keyOf = m.keys.Find(values)
+			one.keyOf = u.keys.Find(values)
 		}
 		for _, row := range one.counting {
 			s := step{member: int32(i), row: row, stored: noRow, key: one.keyOf[row]}
@@ -210,88 +210,88 @@ func (m *merge) chainSteps() error {
 				s.stored = stored
 				stored++
 			}
-			m.steps = append(m.steps, s)
+			u.steps = append(u.steps, s)
 		}
 		one.counting = nil
-		m.noteCompared(one)
-		m.noteInherited(one)
-		m.noteGuarded(one)
+		u.noteCompared(one)
+		u.noteInherited(one)
+		u.noteGuarded(one)
 	}
-	m.firstStep = m.borrowRowsByKey() // no member needs the list any more
-	for key := range m.firstStep {
-		m.firstStep[key] = noStep
+	u.firstStep = u.borrowRowsByKey() // no member needs the list any more
+	for key := range u.firstStep {
+		u.firstStep[key] = noStep
 	}
-	for i := len(m.steps) - 1; i >= 0; i-- {
-		if s := &m.steps[i]; s.key != keys.None {
-			s.next, m.firstStep[s.key] = m.firstStep[s.key], int32(i)
+	for i := len(u.steps) - 1; i >= 0; i-- {
+		if s := &u.steps[i]; s.key != keys.None {
+			s.next, u.firstStep[s.key] = u.firstStep[s.key], int32(i)
 		}
 	}
 	return nil
 }
 
 // noteCompared notes the columns that a member needs of old rows.
-func (m *merge) noteCompared(one *member) {
-	if one.o.KeepNewer && !slices.Contains(m.compared, one.orderField) {
-		m.compared = append(m.compared, one.orderField)
+func (u *upsert) noteCompared(one *member) {
+	if one.o.KeepNewer && !slices.Contains(u.compared, one.orderField) {
+		u.compared = append(u.compared, one.orderField)
 	}
-	if all := m.view.Files.ArrowSchema(); one.o.KeepUnchanged && len(m.compared) < all.NumFields() {
-		m.compared = nil
+	if all := u.view.Files.ArrowSchema(); one.o.KeepUnchanged && len(u.compared) < all.NumFields() {
+		u.compared = nil
 		for _, f := range all.Fields() {
-			m.compared = append(m.compared, f.Name)
+			u.compared = append(u.compared, f.Name)
 		}
 	}
 }
 
 // joinRows puts the stored rows of all members in one batch.
-func (m *merge) joinRows() (err error) {
+func (u *upsert) joinRows() (err error) {
 	var batches []arrow.RecordBatch
-	for _, one := range m.members {
+	for _, one := range u.members {
 		if one.refused == nil && one.stored != nil {
 			batches = append(batches, one.stored)
-			m.rows = one.stored
+			u.rows = one.stored
 		}
 	}
 	if len(batches) > 1 {
-		m.rows, err = m.concatenate(batches)
-	} else if m.rows != nil {
-		datacolumn.CountNulls(m.rows.Columns()...)
+		u.rows, err = u.concatenate(batches)
+	} else if u.rows != nil {
+		datacolumn.CountNulls(u.rows.Columns()...)
 	}
 	return err
 }
 
-// concatenate returns the rows of batches in the stored form as one batch, which the merge owns.
-func (m *merge) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, error) {
+// concatenate returns the rows of batches in the stored form as one batch, which the upsert owns.
+func (u *upsert) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, error) {
 	columns, pieces := make([]arrow.Array, batches[0].NumCols()), make([]arrow.Array, len(batches))
 	for c := range columns {
 		for i, b := range batches {
 			pieces[i] = b.Column(c)
 		}
 		var err error
-		if columns[c], err = array.Concatenate(pieces, m.mem); err != nil {
+		if columns[c], err = array.Concatenate(pieces, u.mem); err != nil {
 			return nil, err
 		}
-		m.own(columns[c])
+		u.own(columns[c])
 	}
 	datacolumn.CountNulls(columns...)
 	all := array.NewRecordBatch(batches[0].Schema(), columns, int64(columns[0].Len()))
-	m.own(all)
+	u.own(all)
 	return all, nil
 }
 
 // readsOldRows reports whether the rows to write depend on the values or the ids of rows of the table.
-func (m *merge) readsOldRows() bool {
-	return len(m.compared)+len(m.inherited) > 0 || m.view.tracksRows() && m.rows != nil
+func (u *upsert) readsOldRows() bool {
+	return len(u.compared)+len(u.inherited) > 0 || u.view.tracksRows() && u.rows != nil
 }
 
 // mayKeepRows reports whether a row of the table may stay although a step has its key.
-func (m *merge) mayKeepRows() bool {
-	return len(m.compared) > 0 || slices.ContainsFunc(m.members, func(one *member) bool { return one.o.InsertOnly })
+func (u *upsert) mayKeepRows() bool {
+	return len(u.compared) > 0 || slices.ContainsFunc(u.members, func(one *member) bool { return one.o.InsertOnly })
 }
 
-// work returns the work that carries out the merge.
-func (m *merge) work() Work {
+// work returns the work that carries out the upsert.
+func (u *upsert) work() Work {
 	var equal []string
-	for _, name := range m.keyNames {
+	for _, name := range u.keyNames {
 		name = schema.QuoteName(name)
 		equal = append(equal, fmt.Sprintf("(t.%s = s.%s)", name, name))
 	}
@@ -299,57 +299,57 @@ func (m *merge) work() Work {
 		Operation:  "DELETE",
 		Parameters: map[string]string{"predicate": operation.List(strings.Join(equal, " AND "))},
 		Metrics:    func(r *Result) map[string]int64 { return map[string]int64{"numDeletedRows": r.RowsDeleted} },
-		Reads:      []conflict.Read{{Expr: m.search.Predicate}},
-		Find:       m.find,
+		Reads:      []conflict.Read{{Expr: u.search.Predicate}},
+		Find:       u.find,
 
-		keepsRowIDs: true, fixedReads: true, settle: m.settle, changeData: m.changeData,
-		findRow: finderOf(m.search), marksRowsRead: !m.mayKeepRows(),
+		keepsRowIDs: true, fixedReads: true, settle: u.settle, changeData: u.changeData,
+		findRow: finderOf(u.search), marksRowsRead: !u.mayKeepRows(),
 	}
-	if len(m.steps) == 0 {
+	if len(u.steps) == 0 {
 		w.Reads = nil
 	}
-	for _, one := range m.members {
+	for _, one := range u.members {
 		if one.refused != nil {
 			continue
 		}
 		w.members++
-		w.Actions = append(append(w.Actions, one.o.Actions...), m.growth...) // only a sole member adds columns
+		w.Actions = append(append(w.Actions, one.o.Actions...), u.growth...) // only a sole member adds columns
 		if one.kind != deleteKeys {
-			w.Operation, w.Metrics = "MERGE", m.metrics
+			w.Operation, w.Metrics = "MERGE", u.metrics
 			w.Parameters["matchedPredicates"] = `[{"actionType":"update"}]`
-			if len(m.members) == 1 && one.o.InsertOnly {
+			if len(u.members) == 1 && one.o.InsertOnly {
 				w.Parameters["matchedPredicates"] = `[]`
 			}
 			w.Parameters["notMatchedPredicates"] = `[{"actionType":"insert"}]`
-			if len(m.members) == 1 && one.o.UpdateOnly {
+			if len(u.members) == 1 && one.o.UpdateOnly {
 				w.Parameters["notMatchedPredicates"] = `[]`
 			}
 			w.Parameters["notMatchedBySourcePredicates"] = `[]`
 		}
 	}
-	updatesOnly := slices.ContainsFunc(m.members, func(one *member) bool { return one.o.UpdateOnly })
-	hasDrafts := slices.ContainsFunc(m.members, (*member).hasDrafts) // which must never be written as they are
-	if m.readsOldRows() || m.mayKeepRows() || updatesOnly || hasDrafts {
-		w.Rest = m.writeRest
+	updatesOnly := slices.ContainsFunc(u.members, func(one *member) bool { return one.o.UpdateOnly })
+	hasDrafts := slices.ContainsFunc(u.members, (*member).hasDrafts) // which must never be written as they are
+	if u.readsOldRows() || u.mayKeepRows() || updatesOnly || hasDrafts {
+		w.Rest = u.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
 		w.Insert = func(_ context.Context, _ *View, write batchSink) error {
-			return m.write(m.play(foundRows{}), write)
+			return u.write(u.play(foundRows{}), write)
 		}
 	}
-	if m.mayPlace() {
-		w.placer = m
+	if u.mayPlace() {
+		w.placer = u
 	}
 	return w
 }
 
 // writeRest implements [Work].Rest.
-func (m *merge) writeRest(_ context.Context, _ *View, _ []File, write batchSink) error {
-	return m.write(m.outcome, write)
+func (u *upsert) writeRest(_ context.Context, _ *View, _ []File, write batchSink) error {
+	return u.write(u.outcome, write)
 }
 
 // write writes the new rows of an outcome that have no place in a rewritten file. A row that replaces another keeps
 // that row's id.
-func (m *merge) write(o *outcome, write batchSink) error {
+func (u *upsert) write(o *outcome, write batchSink) error {
 	list := o.newRows
 	if o.placed != nil {
 		list = slices.DeleteFunc(slices.Clone(list), func(r newRow) bool { return o.placed[r.step] })
@@ -357,15 +357,15 @@ func (m *merge) write(o *outcome, write batchSink) error {
 	if len(list) == 0 {
 		return nil
 	}
-	batch, err := m.take(o, list)
+	batch, err := u.take(o, list)
 	if err != nil {
 		return err
 	}
 	result := &datafile.Rows{RecordBatch: batch}
 	defer result.Release()
 	inheritsID := func(r newRow) bool { return r.updates != noRow && o.old.at(r.updates).hasID }
-	if m.view.tracksRows() && slices.ContainsFunc(list, inheritsID) {
-		ids := array.NewInt64Builder(m.mem)
+	if u.view.tracksRows() && slices.ContainsFunc(list, inheritsID) {
+		ids := array.NewInt64Builder(u.mem)
 		defer ids.Release()
 		for _, r := range list {
 			if inheritsID(r) {
@@ -380,28 +380,28 @@ func (m *merge) write(o *outcome, write batchSink) error {
 }
 
 // take returns the values of new rows.
-func (m *merge) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
+func (u *upsert) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
 	positions := make([]int, len(list))
 	for i, r := range list {
-		positions[i] = m.position(o, r.step)
+		positions[i] = u.position(o, r.step)
 	}
-	return takeRows(o.rows, positions, m.mem)
+	return takeRows(o.rows, positions, u.mem)
 }
 
 // position returns where the row of a step is in the rows of an outcome.
-func (m *merge) position(o *outcome, step int32) int {
+func (u *upsert) position(o *outcome, step int32) int {
 	if o.finished != nil && o.finished[step] != 0 {
 		return int(o.finished[step])
 	}
-	return int(m.steps[step].stored)
+	return int(u.steps[step].stored)
 }
 
-// changeData writes the net effect of the merge. Readers can't order the changes of one version, so a row that one
+// changeData writes the net effect of the upsert. Readers can't order the changes of one version, so a row that one
 // member wrote and a later one replaced doesn't appear.
-func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) error {
+func (u *upsert) changeData(ctx context.Context, files []File, feed *feedWriter) error {
 	newRows := map[string][]newRow{}
-	updated := make([]bool, m.outcome.old.len)
-	for _, r := range m.outcome.newRows {
+	updated := make([]bool, u.outcome.old.len)
+	for _, r := range u.outcome.newRows {
 		if r.updates == noRow {
 			newRows[typeInsert] = append(newRows[typeInsert], r)
 		} else {
@@ -412,7 +412,7 @@ func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) 
 	var sources []feedSource
 	for _, f := range files { // these were settled in the same order
 		positions := map[string][]int64{}
-		old := m.found[f.Key()].rows
+		old := u.found[f.Key()].rows
 		for i, r := range old {
 			if updated[i] {
 				positions[typePreimage] = append(positions[typePreimage], r.Row)
@@ -429,7 +429,7 @@ func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) 
 		return err
 	}
 	for changeType, list := range newRows {
-		batch, err := m.take(m.outcome, list)
+		batch, err := u.take(u.outcome, list)
 		if err != nil {
 			return err
 		}
@@ -443,9 +443,9 @@ func (m *merge) changeData(ctx context.Context, files []File, feed *feedWriter) 
 }
 
 // metrics returns the counts of rows by the names that Spark gives them for a MERGE.
-func (m *merge) metrics(r *Result) map[string]int64 {
+func (u *upsert) metrics(r *Result) map[string]int64 {
 	var source int64
-	for _, one := range m.members {
+	for _, one := range u.members {
 		if one.refused == nil {
 			source += one.batch.NumRows()
 		}
@@ -470,23 +470,23 @@ func rowMetrics(r *Result, source int64) map[string]int64 {
 	}
 }
 
-// answers returns the answers to n requests, given the result of the whole merge. m may be nil or incomplete after an
+// answers returns the answers to n requests, given the result of the whole upsert. u may be nil or incomplete after an
 // error.
-func (m *merge) answers(n int, result Result, err error) []answer {
+func (u *upsert) answers(n int, result Result, err error) []answer {
 	answers := slices.Repeat([]answer{{Result: result, err: err}}, n)
-	if m == nil {
+	if u == nil {
 		return answers
 	}
 	if err == errLosses {
-		return m.answersAfterLosses(result)
+		return u.answersAfterLosses(result)
 	}
 	var admitted []*answer
-	for i, one := range m.members {
+	for i, one := range u.members {
 		a := &answers[i]
 		if one.refused != nil {
 			*a = answer{Attempts: result.Attempts, err: one.refused}
 		} else if err == nil {
-			counts := m.outcome.counts[i]
+			counts := u.outcome.counts[i]
 			a.RowsDeleted = counts.deleted
 			a.RowsInserted = counts.inserted
 			a.RowsUpdated = counts.updated

@@ -31,10 +31,10 @@ func (m *member) findOtherKeys() error {
 	if m.kind != upsertRows || m.o.ReplaceAllMatches {
 		return nil
 	}
-	v := m.merge.view
+	v := m.upsert.view
 	key := declared.Keys(v.Schema)
 	for _, c := range key {
-		if slices.Contains(m.merge.keyColumns, c) {
+		if slices.Contains(m.upsert.keyColumns, c) {
 			continue
 		}
 		other := otherKey{position: v.Files.ArrowSchema().FieldIndices(c.Field.Name)[0]}
@@ -64,7 +64,7 @@ func (m *member) checkRepeatedKeys() error {
 }
 
 func (m *member) checkRepeatedKeysBy(other otherKey) error {
-	first := m.merge.borrowRowsByKey() // that has a value
+	first := m.upsert.borrowRowsByKey() // that has a value
 	defer first.clear(m.keyOf)
 	for row, key := range m.keyOf {
 		switch {
@@ -83,8 +83,8 @@ func (m *member) checkRepeatedKeysBy(other otherKey) error {
 
 // checkSameKey returns an error if a row of the batch and a row that it matches differ in the declared key.
 func (m *member) checkSameKey(row int, other otherKey, own, matched value) error {
-	name := m.merge.view.Files.ArrowSchema().Field(other.position).Name
-	if own.equals(matched) || m.merge.sameButForPadding(name, own, matched) {
+	name := m.upsert.view.Files.ArrowSchema().Field(other.position).Name
+	if own.equals(matched) || m.upsert.sameButForPadding(name, own, matched) {
 		return nil
 	}
 	return m.keyError(row, fmt.Sprintf("the row has %[1]s = %[2]s, and matches one with %[1]s = %[3]s: %[4]s",
@@ -100,36 +100,36 @@ func (m *member) adviceForMatches() string {
 	if len(m.otherKeys) == 0 {
 		return "add the key columns that tell them apart, or " + allow
 	}
-	return "use the declared key " + m.merge.view.Schema.Configuration[declared.Property] + ", or " + allow
+	return "use the declared key " + m.upsert.view.Schema.Configuration[declared.Property] + ", or " + allow
 }
 
 // checkMatches refuses the members that remove a row which they don't name. The drafts are finished. As for losses, a
-// group finds all of them in one pass (merge_refuse.go).
-func (m *merge) checkMatches(o *outcome) error {
+// group finds all of them in one pass (upsert_refuse.go).
+func (u *upsert) checkMatches(o *outcome) error {
 	for _, s := range o.amongSeveral {
-		if err := m.refuseAmongSeveral(s); err != nil {
+		if err := u.refuseAmongSeveral(s); err != nil {
 			return err
 		}
 	}
-	if err := m.checkDeclaredKeys(o); err != nil {
+	if err := u.checkDeclaredKeys(o); err != nil {
 		return err
 	}
-	return m.settleLosses()
+	return u.settleLosses()
 }
 
 // refuseAmongSeveral refuses a step whose key has several rows. These rows stay, so it also refuses the next steps of
 // the key, as long as they would certainly replace them.
-func (m *merge) refuseAmongSeveral(s int32) error {
+func (u *upsert) refuseAmongSeveral(s int32) error {
 	for {
-		one := m.members[m.steps[s].member]
+		one := u.members[u.steps[s].member]
 		reason := "the table has several rows with this key: " + one.adviceForMatches()
-		if err := m.refuse(one, one.keyError(int(m.steps[s].row), reason)); err != nil {
+		if err := u.refuse(one, one.keyError(int(u.steps[s].row), reason)); err != nil {
 			return err
 		}
-		if s = m.steps[s].next; s == noStep {
+		if s = u.steps[s].next; s == noStep {
 			return nil
 		}
-		next := m.members[m.steps[s].member]
+		next := u.members[u.steps[s].member]
 		if !next.checksMatches || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
 			return nil
 		}
@@ -137,19 +137,19 @@ func (m *merge) refuseAmongSeveral(s int32) error {
 }
 
 // checkDeclaredKeys compares the declared key of each step with those of the rows that it matches.
-func (m *merge) checkDeclaredKeys(o *outcome) error {
-	if !slices.ContainsFunc(m.members, (*member).comparesKeys) {
+func (u *upsert) checkDeclaredKeys(o *outcome) error {
+	if !slices.ContainsFunc(u.members, (*member).comparesKeys) {
 		return nil
 	}
 	var number int32
 	for _, file := range o.old.files {
 		for _, r := range file.rows {
-			for s := m.firstStep[r.Key]; s != noStep && s <= r.deletedBy; s = m.steps[s].next {
-				refusal := m.checkMatch(o, s, replacedRow{old: number})
+			for s := u.firstStep[r.Key]; s != noStep && s <= r.deletedBy; s = u.steps[s].next {
+				refusal := u.checkMatch(o, s, replacedRow{old: number})
 				if refusal == nil {
 					continue
 				}
-				if err := m.refuse(m.members[m.memberOf(s)], refusal); err != nil {
+				if err := u.refuse(u.members[u.memberOf(s)], refusal); err != nil {
 					return err
 				}
 			}
@@ -157,7 +157,7 @@ func (m *merge) checkDeclaredKeys(o *outcome) error {
 		}
 	}
 	for _, match := range o.newMatches {
-		if err := m.checkMatch(o, match.step, replacedRow{old: noRow, step: match.earlier}); err != nil {
+		if err := u.checkMatch(o, match.step, replacedRow{old: noRow, step: match.earlier}); err != nil {
 			o.losses = append(o.losses, stepLoss{match.step, err})
 		}
 	}
@@ -178,21 +178,21 @@ func (x *execution) doubtDuplicates(ctx context.Context, files []File) error {
 }
 
 // checkMatch compares the declared key of step s with that of a row that it matches.
-func (m *merge) checkMatch(o *outcome, s int32, matched replacedRow) error {
-	one := m.members[m.steps[s].member]
+func (u *upsert) checkMatch(o *outcome, s int32, matched replacedRow) error {
+	one := u.members[u.steps[s].member]
 	if !one.comparesKeys() {
 		return nil
 	}
-	row := int(m.steps[s].row)
+	row := int(u.steps[s].row)
 	for _, other := range one.otherKeys {
 		own, known := value{other.values, row}, other.values != nil && other.values.IsValid(row) // as for a delete
-		if m.steps[s].stored != noRow {
-			own, known = m.ownValue(o, s, other.position)
+		if u.steps[s].stored != noRow {
+			own, known = u.ownValue(o, s, other.position)
 		}
 		if !known {
 			continue
 		}
-		if theirs, known := m.lastValue(o, matched, other.position); known {
+		if theirs, known := u.lastValue(o, matched, other.position); known {
 			if err := one.checkSameKey(row, other, own, theirs); err != nil {
 				return err
 			}
@@ -203,25 +203,25 @@ func (m *merge) checkMatch(o *outcome, s int32, matched replacedRow) error {
 
 // ownValue returns the value of column c in the row of step s. It reports false for a draft that is never finished, if
 // the value would be inherited or generated.
-func (m *merge) ownValue(o *outcome, s int32, c int) (_ value, known bool) {
-	step := &m.steps[s]
-	one := m.members[step.member]
-	position := m.position(o, s)
+func (u *upsert) ownValue(o *outcome, s int32, c int) (_ value, known bool) {
+	step := &u.steps[s]
+	one := u.members[step.member]
+	position := u.position(o, s)
 	isDraft := one.hasDrafts() && position == int(step.stored)
-	isOpen := isDraft && (m.inherits(step, fieldPath{c}) || one.leavesToTable(step.row, c))
+	isOpen := isDraft && (u.inherits(step, fieldPath{c}) || one.leavesToTable(step.row, c))
 	return value{o.rows.Column(c), position}, !isOpen
 }
 
 // lastValue returns the value of column c in a row, or else in the last one before it whose value is known.
-func (m *merge) lastValue(o *outcome, r replacedRow, c int) (_ value, known bool) {
+func (u *upsert) lastValue(o *outcome, r replacedRow, c int) (_ value, known bool) {
 	for ; r.old == noRow; r = o.replaced[r.step] {
 		if r.step == noStep {
 			return value{}, false
 		}
-		if v, known := m.ownValue(o, r.step, c); known {
+		if v, known := u.ownValue(o, r.step, c); known {
 			return v, true
 		}
 	}
 	at := o.old.values(r.old)
-	return value{at.column(m.view.Files.ArrowSchema().Field(c).Name), at.row}, true
+	return value{at.column(u.view.Files.ArrowSchema().Field(c).Name), at.row}, true
 }

@@ -50,8 +50,8 @@ func (p fieldPath) in(column arrow.Array) arrow.Array {
 
 // inherits reports whether the row of step s takes a column or a field from the row that it replaces, by itself or with
 // a struct around it.
-func (m *merge) inherits(s *step, path fieldPath) bool {
-	gaps := m.members[s.member].kept
+func (u *upsert) inherits(s *step, path fieldPath) bool {
+	gaps := u.members[s.member].kept
 	for depth, position := range path {
 		g := gapAt(gaps, position)
 		switch {
@@ -59,7 +59,7 @@ func (m *merge) inherits(s *step, path fieldPath) bool {
 			return true
 		case g == nil || len(g.below) == 0:
 			return false
-		case path[:depth+1].in(m.rows.Column(path[0])).IsNull(int(s.stored)):
+		case path[:depth+1].in(u.rows.Column(path[0])).IsNull(int(s.stored)):
 			return false
 		}
 		gaps = g.below
@@ -87,10 +87,10 @@ func (m *member) keepsFields() bool {
 
 // gatherFields replaces the fields of gathered structs, because each field may come from another row. The caller
 // releases the result.
-func (m *merge) gatherFields(o *outcome, steps []int32, path fieldPath, structs *array.Struct) (arrow.Array, error) {
+func (u *upsert) gatherFields(o *outcome, steps []int32, path fieldPath, structs *array.Struct) (arrow.Array, error) {
 	fields := make([]arrow.ArrayData, structs.NumField())
 	for i := range fields {
-		field, err := m.gatherValues(o, steps, append(slices.Clip(path), i))
+		field, err := u.gatherValues(o, steps, append(slices.Clip(path), i))
 		if err != nil {
 			return nil, err
 		}

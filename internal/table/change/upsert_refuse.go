@@ -18,7 +18,7 @@ import (
 //	             waits for the outcome. Later members with one of its keys wait, too, and so stay in order.
 //	sameGroup    The others begin again at once. A refused member may have hidden a loss, which the next pass finds.
 //
-// A row that a member replaces without naming it is a loss, too (merge_match.go).
+// A row that a member replaces without naming it is a loss, too (upsert_match.go).
 
 // errLosses says that members of a group would erase values. Their answers have the details.
 var errLosses = errors.New("an upsert of the group would erase a value")
@@ -29,68 +29,68 @@ type stepLoss struct {
 	err  error
 }
 
-// refuse notes that a member would erase a value. It returns the loss instead if the merge has no other request.
-func (m *merge) refuse(one *member, loss error) error {
-	if m.refusals == nil {
+// refuse notes that a member would erase a value. It returns the loss instead if the upsert has no other request.
+func (u *upsert) refuse(one *member, loss error) error {
+	if u.refusals == nil {
 		return loss
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.refusals[one] == nil {
-		m.refusals[one] = loss
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.refusals[one] == nil {
+		u.refusals[one] = loss
 	}
 	return nil
 }
 
 // checkOldRow checks the steps of a key against a stored row, whose values are at old. A refused step leaves the row
 // to the next one. guarded is the result of guardedValues for the row's batch.
-func (m *merge) checkOldRow(r *oldRow, old place, guarded []arrow.Array) error {
+func (u *upsert) checkOldRow(r *oldRow, old place, guarded []arrow.Array) error {
 	valueOf := func(int) place { return old }
 	first := r.deletedBy
 	r.deletedBy = noStep
-	for s := first; s != noStep; s = m.steps[s].next {
-		step := &m.steps[s]
-		if m.keeps(step, valueOf) {
+	for s := first; s != noStep; s = u.steps[s].next {
+		step := &u.steps[s]
+		if u.keeps(step, valueOf) {
 			continue
 		}
 		var loss error
-		if !m.deletesRow(step, valueOf) {
-			loss = m.checkLoss(step, func(path fieldPath) value { return value{guarded[path[0]], old.row} })
+		if !u.deletesRow(step, valueOf) {
+			loss = u.checkLoss(step, func(path fieldPath) value { return value{guarded[path[0]], old.row} })
 		}
 		switch {
 		case loss == nil:
 			r.deletedBy = min(r.deletedBy, s)
 		case r.deletedBy == noStep:
-			if err := m.refuse(m.members[step.member], loss); err != nil {
+			if err := u.refuse(u.members[step.member], loss); err != nil {
 				return err
 			}
-		case m.wouldErase != nil:
-			m.mu.Lock()
-			m.wouldErase[s] = loss
-			m.mu.Unlock()
+		case u.wouldErase != nil:
+			u.mu.Lock()
+			u.wouldErase[s] = loss
+			u.mu.Unlock()
 		}
 	}
 	return nil
 }
 
 // checkNewRows returns an error if a step would erase a value in one of the rows that earlier steps have inserted.
-func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
-	if len(m.members[s.member].guards) == 0 || s.stored == noRow {
+func (u *upsert) checkNewRows(o *outcome, s *step, live []newRow) error {
+	if len(u.members[s.member].guards) == 0 || s.stored == noRow {
 		return nil
 	}
 	for _, r := range live {
-		valueOf := func(c int) place { return m.valueOf(o, r.step, c) }
+		valueOf := func(c int) place { return u.valueOf(o, r.step, c) }
 		// An append-only table refuses to replace the row of another member in any case. A delete in the batch only
 		// concerns rows that were there before the batch.
-		isOwn := m.steps[r.step].member == s.member
-		if m.keeps(s, valueOf) || !isOwn && (m.view.appendOnly() || m.deletesRow(s, valueOf)) {
+		isOwn := u.steps[r.step].member == s.member
+		if u.keeps(s, valueOf) || !isOwn && (u.view.appendOnly() || u.deletesRow(s, valueOf)) {
 			continue
 		}
 		columnOf := func(path fieldPath) value {
-			at := m.fieldOf(o, r.step, path)
-			return value{at.column(m.rows.ColumnName(path[0])), at.row}
+			at := u.fieldOf(o, r.step, path)
+			return value{at.column(u.rows.ColumnName(path[0])), at.row}
 		}
-		if err := m.checkLoss(s, columnOf); err != nil {
+		if err := u.checkLoss(s, columnOf); err != nil {
 			return err
 		}
 	}
@@ -98,39 +98,39 @@ func (m *merge) checkNewRows(o *outcome, s *step, live []newRow) error {
 }
 
 // settleLosses returns an error if the search or the outcome has found a loss.
-func (m *merge) settleLosses() error {
-	for _, loss := range m.outcome.losses {
-		member := m.steps[loss.step].member
-		refusal := m.wouldErase[loss.step]                    // as if the member had come first, which is a valid order
-		if m.refusals == nil || member == m.steps[0].member { // there is no earlier member to wait for
+func (u *upsert) settleLosses() error {
+	for _, loss := range u.outcome.losses {
+		member := u.steps[loss.step].member
+		refusal := u.wouldErase[loss.step]                    // as if the member had come first, which is a valid order
+		if u.refusals == nil || member == u.steps[0].member { // there is no earlier member to wait for
 			refusal = loss.err
 		}
 		if refusal == nil {
 			continue
 		}
-		if err := m.refuse(m.members[member], refusal); err != nil {
+		if err := u.refuse(u.members[member], refusal); err != nil {
 			return err
 		}
 	}
-	if len(m.refusals)+len(m.outcome.losses) > 0 {
+	if len(u.refusals)+len(u.outcome.losses) > 0 {
 		return errLosses
 	}
 	return nil
 }
 
-// answersAfterLosses returns the answers of a merge that has ended with errLosses.
-func (m *merge) answersAfterLosses(result Result) []answer {
-	hasLoss := make([]bool, len(m.members))
-	for _, loss := range m.outcome.losses {
-		hasLoss[m.steps[loss.step].member] = true
+// answersAfterLosses returns the answers of an upsert that has ended with errLosses.
+func (u *upsert) answersAfterLosses(result Result) []answer {
+	hasLoss := make([]bool, len(u.members))
+	for _, loss := range u.outcome.losses {
+		hasLoss[u.steps[loss.step].member] = true
 	}
 	waiting := map[int32]bool{} // the keys of the members that wait
 	waits := func(key int32) bool { return key != keys.None && waiting[key] }
-	answers := make([]answer, len(m.members))
-	for i, one := range m.members {
+	answers := make([]answer, len(u.members))
+	for i, one := range u.members {
 		switch {
-		case m.refusals[one] != nil:
-			answers[i] = answer{Attempts: result.Attempts, err: m.refusals[one]}
+		case u.refusals[one] != nil:
+			answers[i] = answer{Attempts: result.Attempts, err: u.refusals[one]}
 		case hasLoss[i] || slices.ContainsFunc(one.keyOf, waits):
 			answers[i].route = afterGroup
 			for _, key := range one.keyOf {

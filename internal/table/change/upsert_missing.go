@@ -23,7 +23,7 @@ import (
 //
 // checkSuperseded does the same for the rows of a batch that never become steps.
 //
-// A loss fails the merge. A group first finds all members with a loss, and goes on without them (merge_refuse.go).
+// A loss fails the upsert. A group first finds all members with a loss, and goes on without them (upsert_refuse.go).
 
 // A guard protects the values of replaced rows in a gap.
 type guard struct {
@@ -38,7 +38,7 @@ func (m *member) findMissing(given arrow.RecordBatch) {
 	if m.kind != upsertRows {
 		return
 	}
-	v := m.merge.view
+	v := m.upsert.view
 	table := v.Files.ArrowSchema()
 	gaps := m.leaveToTable(m.withoutDeletes(gapsOf(table, given)))
 	if m.o.InsertOnly {
@@ -87,7 +87,7 @@ func (m *member) leaveToTable(gaps []gap) []gap {
 	if len(gaps) == 0 {
 		return nil
 	}
-	files := m.merge.view.Files
+	files := m.upsert.view.Files
 	ownRule := slices.Concat(files.GeneratedColumns(), files.IdentityColumns())
 	for i, g := range gaps {
 		if g.lacksWhole() && slices.Contains(ownRule, files.ArrowSchema().Field(g.position).Name) {
@@ -114,25 +114,25 @@ func (m *member) guardLists(gaps []gap, fields fieldList, above fieldPath) {
 }
 
 // noteGuarded notes the columns in which a member must not erase values.
-func (m *merge) noteGuarded(one *member) {
+func (u *upsert) noteGuarded(one *member) {
 	if one.stored == nil { // it only deletes
 		return
 	}
 	for _, g := range one.guards {
-		if name := m.view.Files.ArrowSchema().Field(g.at[0]).Name; !slices.Contains(m.guarded, name) {
-			m.guarded = append(m.guarded, name)
+		if name := u.view.Files.ArrowSchema().Field(g.at[0]).Name; !slices.Contains(u.guarded, name) {
+			u.guarded = append(u.guarded, name)
 		}
 	}
 }
 
 // guardedValues returns the guarded columns of some old rows, by their positions in the stored form. It leaves out
 // those that have only NULLs, and returns nil if none is left. Statistics may be false, so it asks only the rows.
-func (m *merge) guardedValues(old arrow.RecordBatch) (columns []arrow.Array) {
-	if m.view.appendOnly() { // such a table refuses to replace a row in any case
+func (u *upsert) guardedValues(old arrow.RecordBatch) (columns []arrow.Array) {
+	if u.view.appendOnly() { // such a table refuses to replace a row in any case
 		return nil
 	}
-	all := m.view.Files.ArrowSchema()
-	for _, name := range m.guarded {
+	all := u.view.Files.ArrowSchema()
+	for _, name := range u.guarded {
 		values := place{batch: old}.column(name)
 		if values.NullN() == values.Len() {
 			continue
@@ -147,11 +147,11 @@ func (m *merge) guardedValues(old arrow.RecordBatch) (columns []arrow.Array) {
 
 // checkLoss returns an error if step s erases a value of a row that it replaces. columnOf returns the column in which
 // that row has its value of a column or field, or one without an array if that is NULL.
-func (m *merge) checkLoss(s *step, columnOf func(fieldPath) value) error {
-	one := m.members[s.member]
+func (u *upsert) checkLoss(s *step, columnOf func(fieldPath) value) error {
+	one := u.members[s.member]
 	for i := range one.guards {
 		g := &one.guards[i]
-		if !g.mayLack(int(s.row)) || m.inherits(s, g.at) {
+		if !g.mayLack(int(s.row)) || u.inherits(s, g.at) {
 			continue
 		}
 		old := columnOf(g.at)
@@ -159,7 +159,7 @@ func (m *merge) checkLoss(s *step, columnOf func(fieldPath) value) error {
 			continue
 		}
 		old.array = g.at.in(old.array)
-		next := value{g.at.in(m.rows.Column(g.at[0])), int(s.stored)}
+		next := value{g.at.in(u.rows.Column(g.at[0])), int(s.stored)}
 		if path := g.lost(old, next, int(s.row)); path != "" {
 			return lossError(int(s.row), path, g.advice)
 		}
@@ -178,13 +178,13 @@ func (m *member) adviceForLists() string {
 
 // deletesRow reports whether the batch of step s asks to delete the row that the step removes. It may then insert the
 // key again, and that row replaces nothing.
-func (m *merge) deletesRow(s *step, valueOf func(c int) place) bool {
-	one := m.members[s.member]
+func (u *upsert) deletesRow(s *step, valueOf func(c int) place) bool {
+	one := u.members[s.member]
 	if s.stored == noRow {
 		return true
 	}
 	deletes := one.lastDelete != nil && one.lastDelete[s.row] != noRow
-	return deletes && !m.isTooLate(one, int(one.lastDelete[s.row]), valueOf)
+	return deletes && !u.isTooLate(one, int(one.lastDelete[s.row]), valueOf)
 }
 
 func lossError(row int, path, advice string) error {
@@ -196,8 +196,8 @@ func lossError(row int, path, advice string) error {
 
 // checkOpaque is like checkLoss for the rows of a file, and the columns whose types Arrow lacks, such as geometry. A
 // predicate can tell whether such a value is NULL. If it can't, the value counts as lost.
-func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
-	for i, one := range m.members {
+func (u *upsert) checkOpaque(ctx context.Context, f File, old []oldRow) error {
+	for i, one := range u.members {
 		if len(one.opaque) == 0 {
 			continue
 		}
@@ -206,7 +206,7 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 			if r.deletedBy == noStep {
 				continue
 			}
-			if s := &m.steps[r.deletedBy]; s.member == int32(i) && s.stored != noRow {
+			if s := &u.steps[r.deletedBy]; s.member == int32(i) && s.stored != noRow {
 				replacers[r.Row] = s
 			}
 		}
@@ -215,13 +215,13 @@ func (m *merge) checkOpaque(ctx context.Context, f File, old []oldRow) error {
 		}
 		replaced := filePart{f.Add, deletionvector.Of(slices.Collect(maps.Keys(replacers))...)}
 		for _, name := range one.opaque {
-			hasValue, err := m.view.compile(conflict.Read{SQL: name + " IS NOT NULL"})
+			hasValue, err := u.view.compile(conflict.Read{SQL: name + " IS NOT NULL"})
 			if err != nil {
 				return err
 			}
-			_, err = m.view.eachHit(ctx, hasValue, replaced, func(hit rows.Hit) error {
+			_, err = u.view.eachHit(ctx, hasValue, replaced, func(hit rows.Hit) error {
 				const advice = "Partial can't keep it, because Arrow lacks its type, so set EraseMissing to erase it"
-				return m.refuse(one, lossError(int(replacers[hit.Row].row), name, advice))
+				return u.refuse(one, lossError(int(replacers[hit.Row].row), name, advice))
 			})
 			if err != nil {
 				return err

@@ -77,25 +77,25 @@ func (f *foundRows) values(number int32) place {
 }
 
 // find implements [Work].Find.
-func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
-	matches, fileRows, err := m.search.Live(ctx, f.Add)
+func (u *upsert) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
+	matches, fileRows, err := u.search.Live(ctx, f.Add)
 	if err != nil {
 		return Marks{}, filename.Wrap("searching", f.Path, err)
 	}
 	old := make([]oldRow, len(matches))
 	for i, match := range matches {
-		old[i] = oldRow{Row: match.Row, Key: match.Key, deletedBy: m.firstStep[match.Key]}
+		old[i] = oldRow{Row: match.Row, Key: match.Key, deletedBy: u.firstStep[match.Key]}
 	}
 	found := oldRows{rows: old}
 	switch {
 	case len(old) == 0:
-	case m.readsOldRows() || len(m.guarded) > 0:
-		if err := m.readOldRows(ctx, v, f, keys.Positions(matches), &found); err != nil {
+	case u.readsOldRows() || len(u.guarded) > 0:
+		if err := u.readOldRows(ctx, v, f, keys.Positions(matches), &found); err != nil {
 			return Marks{}, err
 		}
-	case m.mayKeepRows():
+	case u.mayKeepRows():
 		for i := range old {
-			old[i].deletedBy = m.deleterOf(old[i].Key, place{})
+			old[i].deletedBy = u.deleterOf(old[i].Key, place{})
 		}
 	}
 	deleted := make([]int64, 0, len(old))
@@ -107,13 +107,13 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 	if len(deleted) > 0 && v.appendOnly() {
 		return Marks{}, ErrAppendOnly
 	}
-	if err := m.checkOpaque(ctx, f, old); err != nil {
+	if err := u.checkOpaque(ctx, f, old); err != nil {
 		return Marks{}, err
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.found[f.Key()] = found
-	if len(m.refusals) > 0 { // the merge will fail, so rewriting the file would be wasted
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.found[f.Key()] = found
+	if len(u.refusals) > 0 { // the upsert will fail, so rewriting the file would be wasted
 		return Marks{}, nil
 	}
 	return Marks{Rows: deletionvector.Of(deleted...), fileRows: fileRows}, nil
@@ -121,14 +121,14 @@ func (m *merge) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
 // new rows inherit. It checks that no row loses a value.
-func (m *merge) readOldRows(
+func (u *upsert) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, found *oldRows,
 ) error {
 	o := datafile.ReadOptions{
-		Allocator: m.mem, Columns: append([]string{}, m.compared...), Among: positions,
+		Allocator: u.mem, Columns: append([]string{}, u.compared...), Among: positions,
 		Tracking: v.tracksRows(), Zone: v.Zone,
 	}
-	for _, name := range slices.Concat(m.inherited, m.guarded) {
+	for _, name := range slices.Concat(u.inherited, u.guarded) {
 		if !slices.Contains(o.Columns, name) {
 			o.Columns = append(o.Columns, name)
 		}
@@ -138,9 +138,9 @@ func (m *merge) readOldRows(
 		return err
 	}
 	defer leave()
-	mayKeep := m.mayKeepRows()
+	mayKeep := u.mayKeepRows()
 	old := found.rows // the old rows that are still unread
-	if v.tracksRows() || len(m.inherited) > 0 {
+	if v.tracksRows() || len(u.inherited) > 0 {
 		found.kept = make([]keptRow, 0, len(old))
 	}
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
@@ -151,23 +151,23 @@ func (m *merge) readOldRows(
 		if n > len(old) {
 			return fmt.Errorf("%s has more rows than were found", f.Path)
 		}
-		if len(m.inherited) > 0 {
+		if len(u.inherited) > 0 {
 			values := rows.RecordBatch
 			values.Retain()
 			found.batches = append(found.batches, values)
-			m.mu.Lock()
-			m.own(values)
-			m.mu.Unlock()
+			u.mu.Lock()
+			u.own(values)
+			u.mu.Unlock()
 		}
-		guarded := m.guardedValues(rows.RecordBatch)
+		guarded := u.guardedValues(rows.RecordBatch)
 		for i := range old[:n] {
 			r := &old[i]
 			at := place{rows.RecordBatch, i}
 			if mayKeep {
-				r.deletedBy = m.deleterOf(r.Key, at)
+				r.deletedBy = u.deleterOf(r.Key, at)
 			}
 			if r.deletedBy != noStep && guarded != nil {
-				if err := m.checkOldRow(r, at, guarded); err != nil {
+				if err := u.checkOldRow(r, at, guarded); err != nil {
 					return err
 				}
 			}
@@ -189,37 +189,37 @@ func (m *merge) readOldRows(
 }
 
 // deleterOf returns the first step of a key that deletes an old row, of which old has the compared columns.
-func (m *merge) deleterOf(key int32, old place) int32 {
-	s := m.firstStep[key]
-	for s != noStep && m.keeps(&m.steps[s], func(int) place { return old }) {
-		s = m.steps[s].next
+func (u *upsert) deleterOf(key int32, old place) int32 {
+	s := u.firstStep[key]
+	for s != noStep && u.keeps(&u.steps[s], func(int) place { return old }) {
+		s = u.steps[s].next
 	}
 	return s
 }
 
 // keeps reports whether a step leaves a row in the table, although the row has its key. valueOf returns where the row
 // has its value of a column.
-func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
-	one := m.members[s.member]
+func (u *upsert) keeps(s *step, valueOf func(c int) place) bool {
+	one := u.members[s.member]
 	if one.kind == existingRows || one.o.InsertOnly {
 		return true
 	}
-	if m.isTooLate(one, int(s.row), valueOf) {
+	if u.isTooLate(one, int(s.row), valueOf) {
 		return true
 	}
 	if !one.o.KeepUnchanged || s.stored == noRow {
 		return false
 	}
-	for c, values := range m.rows.Columns() {
+	for c, values := range u.rows.Columns() {
 		kept := gapAt(one.kept, c)
 		if kept.lacks(int(s.row)) || one.leavesToTable(s.row, c) {
 			continue
 		}
-		name := m.rows.ColumnName(c)
+		name := u.rows.ColumnName(c)
 		at := valueOf(c)
 		old := value{at.column(name), at.row}
 		next := value{values, int(s.stored)}
-		if !kept.sameOutside(old, next, int(s.row)) && !m.sameButForPadding(name, old, next) {
+		if !kept.sameOutside(old, next, int(s.row)) && !u.sameButForPadding(name, old, next) {
 			return false
 		}
 	}
@@ -227,21 +227,21 @@ func (m *merge) keeps(s *step, valueOf func(c int) place) bool {
 }
 
 // isTooLate reports whether KeepNewer protects a row from a row of a member's batch. valueOf is as for keeps.
-func (m *merge) isTooLate(one *member, row int, valueOf func(c int) place) bool {
+func (u *upsert) isTooLate(one *member, row int, valueOf func(c int) place) bool {
 	if !one.o.KeepNewer {
 		return false
 	}
-	old := valueOf(m.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
+	old := valueOf(u.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
 	return one.isNewer(old.column(one.orderField), old.row, row)
 }
 
 // sameButForPadding reports whether a column is char(n), and two of its values differ only in trailing spaces.
-func (m *merge) sameButForPadding(name string, a, b value) bool {
+func (u *upsert) sameButForPadding(name string, a, b value) bool {
 	unpadded := func(v value) string { return strings.TrimRight(v.array.(*array.String).Value(v.i), " ") }
 	if _, ok := a.array.(*array.String); !ok || a.isNull() || b.isNull() || unpadded(a) != unpadded(b) {
 		return false
 	}
-	c, err := m.view.Schema.Lookup(name)
+	c, err := u.view.Schema.Lookup(name)
 	return err == nil && c.Field.Char > 0
 }
 

@@ -18,10 +18,10 @@ import (
 // identity value. The rows of such a member are drafts, which can't be checked before the old rows are known. So are
 // the rows of a member with an invalid row that may never be written.
 //
-//	findMissing     which values does Partial keep?                  (merge_missing.go)
+//	findMissing     which values does Partial keep?                  (upsert_missing.go)
 //	findInherited   which others does each row inherit?
-//	play            which row does each step replace?                (merge_play.go)
-//	finishDrafts    gather the values, and check the finished rows   (merge_finish.go)
+//	play            which row does each step replace?                (upsert_play.go)
+//	finishDrafts    gather the values, and check the finished rows   (upsert_finish.go)
 
 // findInherited finds the values that rows inherit without Partial. given has the columns that are written.
 func (m *member) findInherited(given arrow.RecordBatch) error {
@@ -31,8 +31,8 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 	if err := m.findUnchanged(); err != nil {
 		return err
 	}
-	files := m.merge.view.Files
-	for _, f := range m.merge.view.Schema.Fields {
+	files := m.upsert.view.Files
+	for _, f := range m.upsert.view.Schema.Fields {
 		if m.o.Partial && f.Type.Kind != schema.Void && !files.ArrowSchema().HasField(f.Name) {
 			return fmt.Errorf("option Partial can't keep the values of column %s, because Arrow lacks its type %s",
 				schema.QuoteName(f.Name), f.Type)
@@ -50,7 +50,7 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 
 // inheritIdentity lets the rows without a value in an identity column inherit one.
 func (m *member) inheritIdentity(given arrow.RecordBatch, name string) error {
-	c := m.merge.view.Files.ArrowSchema().FieldIndices(name)[0]
+	c := m.upsert.view.Files.ArrowSchema().FieldIndices(name)[0]
 	if indexOf(given.Schema(), name, c) < 0 {
 		m.keptColumn(c).all = true
 		return nil
@@ -81,7 +81,7 @@ func (m *member) findUnchanged() error {
 		return fmt.Errorf("column %s names the unchanged columns, and has to be a list of strings, not %s",
 			m.o.Unchanged, a.DataType())
 	}
-	names, fields := lists.ListValues().(*array.String), m.merge.view.Files.ArrowSchema().Fields()
+	names, fields := lists.ListValues().(*array.String), m.upsert.view.Files.ArrowSchema().Fields()
 	for row := range lists.Len() {
 		for i, end := lists.ValueOffsets(row); lists.IsValid(row) && !m.deletes(row) && i < end; i++ {
 			name := names.Value(int(i))
@@ -132,11 +132,11 @@ func (p place) column(name string) arrow.Array {
 }
 
 // valueOf returns where the row of step s has its value of column c.
-func (m *merge) valueOf(o *outcome, s int32, c int) place { return m.fieldOf(o, s, fieldPath{c}) }
+func (u *upsert) valueOf(o *outcome, s int32, c int) place { return u.fieldOf(o, s, fieldPath{c}) }
 
 // fieldOf is like valueOf for a column or a field. Fields below it may be elsewhere.
-func (m *merge) fieldOf(o *outcome, s int32, path fieldPath) place {
-	for m.inherits(&m.steps[s], path) {
+func (u *upsert) fieldOf(o *outcome, s int32, path fieldPath) place {
+	for u.inherits(&u.steps[s], path) {
 		replaced := &o.replaced[s]
 		if replaced.old != noRow {
 			return o.old.values(replaced.old)
@@ -146,23 +146,23 @@ func (m *merge) fieldOf(o *outcome, s int32, path fieldPath) place {
 		}
 		s = replaced.step
 	}
-	return place{m.rows, int(m.steps[s].stored)}
+	return place{u.rows, int(u.steps[s].stored)}
 }
 
 // noteInherited notes the columns of old rows that a member needs after the search.
-func (m *merge) noteInherited(one *member) {
+func (u *upsert) noteInherited(one *member) {
 	names := slices.Clone(one.generating)
 	for _, g := range one.kept {
-		names = append(names, m.view.Files.ArrowSchema().Field(g.position).Name)
+		names = append(names, u.view.Files.ArrowSchema().Field(g.position).Name)
 	}
 	if one.comparesKeys() {
 		for _, c := range one.otherKeys {
-			names = append(names, m.view.Files.ArrowSchema().Field(c.position).Name)
+			names = append(names, u.view.Files.ArrowSchema().Field(c.position).Name)
 		}
 	}
 	for _, name := range names {
-		if !slices.Contains(m.inherited, name) {
-			m.inherited = append(m.inherited, name)
+		if !slices.Contains(u.inherited, name) {
+			u.inherited = append(u.inherited, name)
 		}
 	}
 }
