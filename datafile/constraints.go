@@ -247,6 +247,9 @@ func checkEvaluable(e predicate.Expr) error {
 	if o, ok := e.(*predicate.Opaque); ok {
 		return fmt.Errorf("%s: %s", o.SQL, o.Reason)
 	}
+	if call, ok := e.(*predicate.Call); ok && call.Fn != nil && call.Fn.Random {
+		return fmt.Errorf("%s: its value may differ from row to row and from run to run", call)
+	}
 	for _, child := range e.Children() {
 		if err := checkEvaluable(child); err != nil {
 			return err

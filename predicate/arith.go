@@ -116,6 +116,9 @@ func (b *binder) datetimeArith(e *Arith, l, r Expr) (Expr, error) {
 	}
 	switch {
 	case e.Op != Add && e.Op != Sub:
+		if out := b.scaled(e, l, r); out != nil {
+			return out, nil
+		}
 		if lt.Kind == schema.Interval || rt.Kind == schema.Interval {
 			return unknown(schema.Type{})
 		}
@@ -126,11 +129,14 @@ func (b *binder) datetimeArith(e *Arith, l, r Expr) (Expr, error) {
 			name = "date_sub"
 		}
 		return b.callBound(name, l, r) // never fails, so Try has no effect
-	case lt.Kind == schema.Date && rt.Kind == schema.Interval && !ofMonths(rt) && rt != dayInterval:
+	case lt.Kind == schema.Date && rt.Kind == schema.Interval && !ofMonths(rt) && !rt.Equal(dayInterval):
 		return b.datetimeArith(e, b.cast(l, schema.Type{Kind: schema.Timestamp}), r)
 	case datetime(lt.Kind) && rt.Kind == schema.Interval:
 		if interval, ok := r.(*Literal); ok && !interval.Value.Null && !e.Try {
 			return b.moved(e.Op, l, interval.Value)
+		}
+		if _, _, ok := intervalRange(rt); ok && !e.Try {
+			return intervalCall(e.Op, l, r, lt), nil
 		}
 		return unknown(lt)
 	case e.Op == Sub && (datetime(lt.Kind) || datetime(rt.Kind)) && differs(lt.Kind) && differs(rt.Kind):
@@ -141,7 +147,7 @@ func (b *binder) datetimeArith(e *Arith, l, r Expr) (Expr, error) {
 			return nil, nil
 		}
 		return &Arith{Op: e.Op, L: b.cast(l, common), R: b.cast(r, common), Try: e.Try, Typ: common}, nil
-	case lt.Kind == schema.Date && rt.Kind == schema.String:
+	case lt.Kind == schema.Date && rt == stringType:
 		// Such as date + '1'; an error, although NULL is accepted as a number of days.
 	case lt.Kind == schema.String || lt.Kind == schema.Void || rt.Kind == schema.String || rt.Kind == schema.Void:
 		return unknown(schema.Type{})
@@ -172,18 +178,7 @@ func (b *binder) moved(op ArithOp, x Expr, interval Value) (Expr, error) {
 	case date:
 		return b.callBound("date_add", x, &Literal{Value: IntOf(schema.Integer, n/microsPerDay)})
 	}
-	steps := []struct {
-		unit string
-		n    int64
-	}{{"DAY", n / microsPerDay}, {"MICROSECOND", n % microsPerDay}}
-	if months {
-		steps = steps[:1]
-		steps[0].unit, steps[0].n = "MONTH", n
-	}
-	for i, step := range steps {
-		if step.n == 0 && i > 0 {
-			continue
-		}
+	for _, step := range timeSteps(n, months) {
 		var err error
 		x, err = b.callBound("timestampadd", Lit(step.unit), Lit(IntOf(schema.Long, step.n)), x)
 		if err != nil {

@@ -20,14 +20,14 @@ func Bind(e Expr, t *schema.Table, env Env) (*Predicate, error) {
 }
 
 // BindValue is like [Bind] for an expression of any type, such as a default or the expression of a generated column.
-// [Eval] evaluates the result.
+// [Eval] evaluates the result. Unlike in a condition, uuid() is not opaque: each evaluation gives it a new value.
 func BindValue(e Expr, t *schema.Table, env Env) (Expr, error) {
-	b := &binder{table: t, env: &env}
+	b := &binder{table: t, env: &env, drawn: drawn{}}
 	bound, err := b.bind(e)
 	if err != nil {
 		return nil, err
 	}
-	return bound, b.raised(bound)
+	return b.drawn.once(bound), b.raised(bound)
 }
 
 func bindError(class, format string, args ...any) *BindError {
@@ -54,6 +54,7 @@ type binder struct {
 	// conjuncts has the top-level conjuncts bound so far, before they are cast to boolean.
 	conjuncts []Expr
 	optimizer *optimizer // nil except within [binder.meanings]
+	drawn     drawn      // nil in a condition
 }
 
 // maxDepth limits the depth of trees to bind. One level of the parser can have several of the tree.

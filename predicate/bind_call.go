@@ -3,6 +3,7 @@ package predicate
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -23,6 +24,10 @@ func (b *binder) call(e *Call) (Expr, error) {
 		return b.collate(e)
 	case "between":
 		return b.between(e)
+	case "uuid":
+		if b.drawn != nil && len(e.Args) == 0 {
+			return b.drawn.bind(e), nil
+		}
 	case padName:
 		if e.Fn == padFunction {
 			return e, nil // already bound
@@ -51,6 +56,9 @@ func (b *binder) call(e *Call) (Expr, error) {
 			if err := b.repeatShared(out, e.Args); err != nil {
 				return nil, err
 			}
+			if cast, ok := out.(*Cast); ok && fn.viaText {
+				return b.castViaText(cast)
+			}
 			return b.bind(out)
 		case err != nil && !errors.As(err, &unsupported):
 			return nil, err
@@ -63,7 +71,28 @@ func (b *binder) call(e *Call) (Expr, error) {
 	if unsupported != nil {
 		return opaqueCall(e.Name, args, unsupported.Reason, schema.Type{}), nil
 	}
+	if e.Name == "struct" { // binding may have replaced a value by a column, or the reverse
+		if names := fieldNames(e.Args); !slices.EqualFunc(names, fieldNames(args), strings.EqualFold) {
+			named := namedStruct(names, args)
+			return b.callBound(named.Name, named.Args...)
+		}
+	}
 	return b.callBound(e.Name, args...)
+}
+
+// castViaText binds the cast of to_date and similar functions, which parse a number or a boolean as text.
+func (b *binder) castViaText(e *Cast) (Expr, error) {
+	x, err := b.bind(e.X)
+	if err != nil {
+		return nil, err
+	}
+	if err := castAllowed(x.Type(), e.To); err != nil {
+		if x.Type().Kind.Container() {
+			return nil, err
+		}
+		x = b.cast(x, stringType)
+	}
+	return b.castOrTry(x, e.To, e.Try), nil
 }
 
 // opaqueCall replaces a call with bound arguments that this engine can't evaluate.
@@ -153,6 +182,9 @@ func (b *binder) index(e *Call) (Expr, error) {
 		}
 		return b.member(x, name.Value.S)
 	case schema.Array:
+		if name, ok := literalAt(args, 1); ok && name.Type == stringType && t.Nested.Elem.Kind == schema.Struct {
+			return b.member(x, name.S)
+		}
 		if k := i.Type().Kind; !integral(k) && k != schema.Void && k != schema.Invalid {
 			return nil, bindError("DATATYPE_MISMATCH.UNEXPECTED_INPUT_TYPE",
 				"an element of %s is taken by number, not by %s", x, i.Type())

@@ -51,7 +51,7 @@ func castAllowed(from, to schema.Type) error {
 	case f == t: // whether the element types can be cast is not checked
 		ok = true
 	}
-	if t == schema.Variant && f <= schema.TimestampNTZ {
+	if t == schema.Variant && (f <= schema.TimestampNTZ || f == schema.Array) {
 		ok = true
 	}
 	if ok {

@@ -149,7 +149,7 @@ func isUnsupported(err error) bool {
 	return ok
 }
 
-var errInexact = &UnsupportedError{Reason: "engines differ in the last digits of exp, log and their like"}
+var errInexact = &UnsupportedError{Reason: "engines differ in the last digits of cbrt, expm1 and log1p"}
 
 // evalNear evaluates an operand that may be a call of an Inexact function. Spark's value differs from v by at most
 // slack.

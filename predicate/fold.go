@@ -20,7 +20,7 @@ func (b *binder) constant(e Expr) bool {
 	case *Call:
 		// COLLATE is not folded, because the result would lose its explicit collation, which takes precedence over the
 		// collation of a column.
-		if e.Fn == nil || e.Fn.Eval == nil || e.Fn.volatile || e.Fn.Inexact || e.Fn == collateFunction {
+		if e.Fn == nil || e.Fn.Eval == nil || e.Fn.Random || e.Fn.Inexact || e.Fn == collateFunction {
 			return false
 		}
 	}

@@ -31,6 +31,7 @@ func newRegistry() map[string]*Function {
 	register(all, mathFunctions, mathAliases)
 	register(all, datetimeFunctions, datetimeAliases)
 	register(all, hashFunctions, nil)
+	register(all, jsonFunctions, nil)
 	register(all, rewrittenFunctions(), rewrittenAliases)
 	register(all, nestedFunctions, nil)
 	register(all, collectionFunctions, collectionAliases)

@@ -359,6 +359,40 @@ func arrayJoin(_ *Env, a []Value, _ schema.Type) (Value, error) {
 	return StringOf(strings.Join(texts, a[1].S)), nil
 }
 
+// resolveConcatWS resolves concat_ws, which takes strings and arrays of strings after the separator.
+func resolveConcatWS(args []Expr) ([]schema.Type, schema.Type, error) {
+	isArray := func(i int) bool { return i > 0 && args[i].Type().Kind == schema.Array }
+	elements := slices.Clone(args)
+	for i, a := range args {
+		if isArray(i) {
+			elements[i] = &Opaque{SQL: "an element of " + a.String(), Typ: a.Type().Nested.Elem}
+		}
+	}
+	params, t, err := variadic(toString, aString, aString)(elements)
+	for i := range params {
+		if isArray(i) {
+			params[i] = arrayType(stringType)
+		}
+	}
+	return params, t, err
+}
+
+// concatWS skips NULL, also in arrays.
+func concatWS(env *Env, a []Value, t schema.Type) (Value, error) {
+	if a[0].Null {
+		return NullOf(t), nil
+	}
+	var texts []Value
+	for _, v := range a[1:] {
+		if v.Type.Kind == schema.Array {
+			texts = append(texts, v.parts()...)
+		} else {
+			texts = append(texts, v)
+		}
+	}
+	return arrayJoin(env, []Value{listOf(arrayType(stringType), texts), a[0]}, t)
+}
+
 // A valueSet has values of one of the types that ofSets accepts.
 type valueSet map[Value]bool
 

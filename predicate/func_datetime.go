@@ -41,9 +41,9 @@ var datetimeFunctions = []Function{
 		_, month, _ := civil.Date(a[0].I)
 		return StringOf(civil.MonthNames[month-1][:3])
 	})},
-	{Name: "hour", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("hour")},
-	{Name: "minute", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("minute")},
-	{Name: "second", NullIn: true, Zoned: true, resolve: signature(toInteger, 0, anyTimestamp), Eval: ofTime("second")},
+	{Name: "hour", NullIn: true, Zoned: true, resolve: resolveOfTime, Eval: ofTime("hour")},
+	{Name: "minute", NullIn: true, Zoned: true, resolve: resolveOfTime, Eval: ofTime("minute")},
+	{Name: "second", NullIn: true, Zoned: true, resolve: resolveOfTime, Eval: ofTime("second")},
 	{Name: "date_part", NullIn: true, Zoned: true, resolve: resolveDatePart, Eval: datePart,
 		Monotonic: func(args []Expr) monotone.Direction {
 			if field, ok := literalAt(args, 0); ok {
@@ -206,28 +206,28 @@ var datetimeFunctions = []Function{
 			}
 			return dateFormat(env, []Value{IntOf(schema.Timestamp, micros), format}, t)
 		}},
-	{Name: "to_date", Rewrite: counted(1, 2, func(a []Expr) (Expr, error) {
+	{Name: "to_date", viaText: true, Rewrite: counted(1, 2, func(a []Expr) (Expr, error) {
 		if len(a) == 2 {
 			return &Cast{X: &Call{Name: "to_timestamp", Args: a}, To: schema.Type{Kind: schema.Date}}, nil
 		}
 		return &Cast{X: a[0], To: schema.Type{Kind: schema.Date}}, nil
 	})},
-	{Name: "try_to_date", Rewrite: counted(1, 2, func(a []Expr) (Expr, error) {
+	{Name: "try_to_date", viaText: true, Rewrite: counted(1, 2, func(a []Expr) (Expr, error) {
 		if len(a) == 2 {
 			return &Cast{X: &Call{Name: "try_to_timestamp", Args: a}, To: schema.Type{Kind: schema.Date}}, nil
 		}
 		return &Cast{X: a[0], To: schema.Type{Kind: schema.Date}, Try: true}, nil
 	})},
 	{Name: "to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, failIfInvalid),
-		NullIn: true, Zoned: true, lazy: lazyFormat,
+		NullIn: true, Zoned: true, lazy: lazyFormat, viaText: true,
 		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)), Eval: parseDatetime},
 	{Name: "try_to_timestamp", offset: offsetShifts, Rewrite: castUnlessFormat(schema.Timestamp, nullIfInvalid),
-		NullIn: true, Zoned: true, lazy: lazyFormat,
+		NullIn: true, Zoned: true, lazy: lazyFormat, viaText: true,
 		resolve: withFormat(forParsing, signature(toTimestamp, 0, aDatetimeText, aString)),
 		Eval:    nullOnError(parseDatetime)},
 	{Name: "to_timestamp_ntz", Rewrite: castUnlessFormat(schema.TimestampNTZ, failIfInvalid), NullIn: true, Zoned: true,
 		resolve: withFormat(forParsing, signature(always(schema.TimestampNTZ), 0, aDatetimeText, aString)),
-		Eval:    parseDatetime, lazy: lazyFormat},
+		Eval:    parseDatetime, lazy: lazyFormat, viaText: true},
 
 	// Current time.
 	{Name: "current_date", offset: offsetShifts, clock: true, Zoned: true, resolve: signature(toDate, 0),
@@ -287,6 +287,14 @@ func aDayCount(t schema.Type) (schema.Type, bool) {
 func ofDate(name string) evalFunc {
 	field := civil.DateFields[name]
 	return pure(func(a []Value) Value { return IntOf(schema.Integer, field(a[0].I)) })
+}
+
+// resolveOfTime resolves hour, minute and second.
+func resolveOfTime(args []Expr) ([]schema.Type, schema.Type, error) {
+	if len(args) > 1 { // releases of Spark ignore the others, or reject them
+		return nil, schema.Type{Kind: schema.Integer}, errOtherArguments
+	}
+	return signature(toInteger, 0, anyTimestamp)(args)
 }
 
 // ofTime returns the Eval of a function that returns a field of the time of day.

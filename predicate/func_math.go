@@ -49,15 +49,11 @@ var mathFunctions = []Function{
 
 	{Name: "sqrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Sqrt)},
 	{Name: "cbrt", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Cbrt), Inexact: true},
-	{Name: "exp", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(javamath.Exp),
-		Inexact: true},
+	{Name: "exp", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(javamath.Exp)},
 	{Name: "expm1", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: onDouble(math.Expm1), Inexact: true},
-	{Name: "ln", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log, 0),
-		Inexact: true},
-	{Name: "log10", NullIn: true, resolve: signature(toDouble, 0, aDouble),
-		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln10 }, 0), Inexact: true},
-	{Name: "log2", NullIn: true, resolve: signature(toDouble, 0, aDouble),
-		Eval: logarithm(func(x float64) float64 { return javamath.Log(x) / math.Ln2 }, 0), Inexact: true},
+	{Name: "ln", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log, 0)},
+	{Name: "log10", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log10, 0)},
+	{Name: "log2", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(javamath.Log2, 0)},
 	{Name: "log1p", NullIn: true, resolve: signature(toDouble, 0, aDouble), Eval: logarithm(math.Log1p, -1),
 		Inexact: true},
 	{Name: "log", NullIn: true, resolve: signature(toDouble, 1, aDouble, aDouble),
@@ -69,10 +65,10 @@ var mathFunctions = []Function{
 				return NullOf(t), nil
 			}
 			return FloatOf(schema.Double, javamath.Log(a[1].F)/javamath.Log(a[0].F)), nil
-		}, Inexact: true},
+		}},
 	{Name: "pow", NullIn: true, resolve: signature(toDouble, 0, aDouble, aDouble), Eval: pure(func(a []Value) Value {
 		return FloatOf(schema.Double, javamath.Pow(a[0].F, a[1].F))
-	}), Inexact: true},
+	})},
 	{Name: "pi", resolve: signature(toDouble, 0),
 		Eval: pure(func([]Value) Value { return FloatOf(schema.Double, math.Pi) })},
 	{Name: "e", resolve: signature(toDouble, 0),
@@ -191,8 +187,7 @@ func onDouble(f func(float64) float64) evalFunc {
 	return pure(func(a []Value) Value { return FloatOf(schema.Double, f(a[0].F)) })
 }
 
-// logarithm returns the Eval of a logarithm. The result is NULL at and below the pole. Don't pass math.Log2 or
-// math.Log10: they lose digits near 1.
+// logarithm returns the Eval of a logarithm. The result is NULL at and below the pole.
 func logarithm(f func(float64) float64, pole float64) evalFunc {
 	return pure(func(a []Value) Value {
 		if a[0].F <= pole {

@@ -2,7 +2,6 @@ package predicate
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/schema"
@@ -13,14 +12,10 @@ import (
 
 var nestedFunctions = []Function{
 	{Name: "struct", present: true, Eval: makeList, resolve: constructs(func(args []Expr) (schema.Type, error) {
-		names := make([]string, len(args))
-		for i, a := range args {
-			names[i] = fieldNameOf(a, i)
-		}
-		return structOf(names, args), nil
+		return structOf(fieldNames(args), args), nil
 	})},
 	{Name: "named_struct", present: true, Eval: makeNamed, resolve: constructs(func(args []Expr) (schema.Type, error) {
-		if len(args)%2 != 0 || len(args) == 0 {
+		if len(args)%2 != 0 {
 			return schema.Type{}, bindError("WRONG_NUM_ARGS.WITHOUT_SUGGESTION",
 				"named_struct takes pairs of a name and a value, not %d arguments", len(args))
 		}
@@ -65,8 +60,11 @@ func constructs(result func(args []Expr) (schema.Type, error)) resolveFunc {
 			return nil, schema.Type{}, &UnsupportedError{Reason: "one of its values is not known"}
 		}
 		t, err := result(args)
-		if err != nil || t.Kind == schema.Struct {
-			return nil, t, err
+		if err != nil {
+			return nil, schema.Type{}, err
+		}
+		if t.Kind == schema.Struct {
+			return nil, t, nil
 		}
 		params := slices.Repeat([]schema.Type{t.Nested.Elem}, len(args))
 		for i := 0; t.Kind == schema.Map && i < len(args); i += 2 {
@@ -98,15 +96,6 @@ func makeMap(_ *Env, a []Value, t schema.Type) (Value, error) {
 	return m, nil
 }
 
-// fieldNameOf returns the name of field i of struct(…): the name of the column, or a numbered name for other
-// expressions.
-func fieldNameOf(e Expr, i int) string {
-	if c, ok := unpadded(e).(*Column); ok {
-		return c.Name[len(c.Name)-1]
-	}
-	return fmt.Sprintf("col%d", i+1)
-}
-
 func structOf(names []string, values []Expr) schema.Type {
 	fields := make([]*schema.Field, len(values))
 	for i, v := range values {
@@ -122,6 +111,9 @@ func elementOf(function string, list []Expr) (schema.Type, error) {
 		types[i] = e.Type()
 	}
 	t, ok := widerTypeOf(types)
+	if !ok && slices.ContainsFunc(types, func(t schema.Type) bool { return t.Collation != "" }) {
+		return t, &UnsupportedError{Reason: "its strings have different collations"}
+	}
 	if !ok || renamesFields(list, t) {
 		return t, bindError("DATATYPE_MISMATCH.DATA_DIFF_TYPES", "the values in %s are of different types", function)
 	}

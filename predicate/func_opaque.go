@@ -20,7 +20,7 @@ var opaqueResults = func() map[string]schema.Kind {
 		schema.Float:   "xpath_float",
 		schema.Double: `acos acosh asin asinh atan atan2 atanh cos cosh cot csc degrees hypot radians sec sin sinh
 			tan tanh xpath_double xpath_number`,
-		schema.String: `format_number format_string get_json_object mask parse_url printf schema_of_csv
+		schema.String: `format_number format_string mask parse_url printf schema_of_csv
 			schema_of_json schema_of_variant schema_of_xml to_char to_csv to_json to_varchar to_xml try_parse_url
 			xpath_string`,
 		schema.Binary: "aes_decrypt aes_encrypt encode hll_union to_binary try_aes_decrypt try_to_binary",
@@ -75,7 +75,7 @@ func opaqueFunctions() []Function {
 		"this call with a lambda is " +
 			"not evaluated": `aggregate exists filter forall map_filter map_zip_with reduce transform
 			transform_keys transform_values zip_with`,
-		"documents inside values are not read": `from_avro from_csv from_json from_protobuf from_xml get_json_object
+		"documents inside values are not read": `from_avro from_csv from_json from_protobuf from_xml
 			json_array_length json_object_keys schema_of_avro schema_of_csv schema_of_json schema_of_xml to_avro
 			to_csv to_json to_protobuf to_xml xpath xpath_boolean xpath_double xpath_float xpath_int xpath_long
 			xpath_number xpath_short xpath_string`,

@@ -22,10 +22,8 @@ var regexpFunctions = []Function{
 	{Name: "regexp_count", NullIn: true, resolve: signature(toInteger, 0, aString, aString),
 		Eval: withPattern(usesMatchedText,
 			func(p *pattern, a []Value) (Value, error) {
-				if p.mayBeEmpty {
-					return Value{}, errEmptyMatch
-				}
-				return integer(len(p.re.FindAllStringIndex(a[0].S, -1))), nil
+				matches, err := p.matches(a[0].S)
+				return integer(len(matches)), err
 			})},
 	{Name: "regexp_instr", NullIn: true, resolve: signature(toInteger, 1, aString, aString, anInteger),
 		Eval: matchPosition(utf8.RuneCountInString)},
@@ -76,27 +74,6 @@ func extract(p *pattern, a []Value) (Value, error) {
 	return StringOf(m[group]), nil
 }
 
-func regexpReplace(p *pattern, a []Value) (Value, error) {
-	s, with := a[0].S, a[2].S
-	if !utf8.ValidString(with) {
-		return Value{}, errInvalidUTF8
-	}
-	if len(a) > 3 && a[3].I != 1 {
-		return Value{}, &UnsupportedError{Reason: "regexp_replace from a position"}
-	}
-	if strings.ContainsAny(with, `\$`) {
-		return Value{}, &UnsupportedError{Reason: `regexp_replace by a string with \ or $`}
-	}
-	if p.mayBeEmpty {
-		return Value{}, errEmptyMatch
-	}
-	tooLong := func(matches int) bool { return int64(len(s))+int64(matches)*int64(len(with)) > maxText }
-	if tooLong(len(s)) && tooLong(len(p.re.FindAllStringIndex(s, -1))) {
-		return Value{}, errTooLong
-	}
-	return StringOf(p.re.ReplaceAllLiteralString(s, with)), nil
-}
-
 var errEmptyMatch = &UnsupportedError{Reason: "all matches of a regular expression that matches the empty string"}
 
 // A pattern is a Java regular expression for which RE2 gives the same results. The fields list conditions under which
@@ -107,6 +84,8 @@ type pattern struct {
 	ascii      bool // the pattern has \b or (?i), so the results differ if the subject has non-ASCII characters
 	loops      bool // the pattern repeats a group: both engines find a match, but its length may differ
 	mayBeEmpty bool // the pattern may match the empty string: Java and Go continue differently after such a match
+
+	second *regexp.Regexp // matches re after exactly one character; nil unless mayBeEmpty
 }
 
 // These are the values of extent for [withPattern].
@@ -226,7 +205,11 @@ func translatePattern(java string) (*pattern, error) {
 		return unsupported("syntax beyond RE2: " + err.Error())
 	}
 	p.mayBeEmpty = mayBeEmpty(tree)
-	if p.re, err = regexp.Compile(out.String()); err != nil {
+	p.re, err = regexp.Compile(out.String())
+	if err == nil && p.mayBeEmpty {
+		p.second, err = regexp.Compile(`\A(?s:.)(?:` + out.String() + `)`)
+	}
+	if err != nil {
 		return unsupported("syntax beyond RE2: " + err.Error())
 	}
 	return p, nil

@@ -59,10 +59,19 @@ func rewrittenFunctions() []Function {
 		{Name: "isnotnull",
 			Rewrite: counted(1, 1, func(a []Expr) (Expr, error) { return &Not{X: &IsNull{X: a[0]}}, nil })},
 
+		{Name: "and", Rewrite: counted(2, 2, func(a []Expr) (Expr, error) { return &And{Args: a}, nil })},
+		{Name: "or", Rewrite: counted(2, 2, func(a []Expr) (Expr, error) { return &Or{Args: a}, nil })},
+		{Name: "in", Rewrite: counted(1, math.MaxInt32, func(a []Expr) (Expr, error) {
+			if len(a) == 1 {
+				return nil, &UnsupportedError{Reason: "its list is empty"}
+			}
+			return &In{X: a[0], List: a[1:]}, nil
+		})},
+
 		{Name: "like", Rewrite: counted(2, 3, like(exactCase))},
 		{Name: "ilike", Rewrite: counted(2, 3, like(anyCase))},
 	}
-	for name, op := range map[string]ArithOp{"mod": Mod, "div": IntDiv} {
+	for name, op := range map[string]ArithOp{"mod": Mod, "div": IntDiv, "+": Add, "-": Sub, "*": Mul, "/": Div} {
 		functions = append(functions, Function{Name: name, Rewrite: counted(2, 2, func(a []Expr) (Expr, error) {
 			return &Arith{Op: op, L: a[0], R: a[1]}, nil
 		})})

@@ -120,21 +120,10 @@ var stringFunctions = []Function{
 			return moves(append(make([]monotone.Direction, max(len(args)-1, 0)), monotone.NonDecreasing)...)(args)
 		},
 	},
-	{Name: "concat_ws", resolve: variadic(toString, aString, aString), Eval: pure(func(a []Value) Value {
-		if a[0].Null {
-			return NullOf(a[0].Type)
-		}
-		var parts []string
-		for _, v := range a[1:] {
-			if !v.Null {
-				parts = append(parts, v.S)
-			}
-		}
-		return StringOf(strings.Join(parts, a[0].S))
-	})},
+	{Name: "concat_ws", resolve: resolveConcatWS, Eval: concatWS},
 	{Name: "replace", NullIn: true, resolve: signature(toString, 1, aString, aString, aString), Eval: replace},
 	{Name: "translate", NullIn: true, resolve: signature(toString, 0, aString, aString, aString), Eval: translate},
-	{Name: "reverse", NullIn: true, resolve: signature(asFirst, 0, aStringOrBinary), Eval: pure(reverse)},
+	{Name: "reverse", NullIn: true, resolve: resolveReverse, Eval: pure(reverse)},
 	{Name: "quote", NullIn: true, resolve: signature(toString, 0, aString),
 		Eval: validText(func(s string) (string, error) {
 			return "'" + strings.ReplaceAll(s, "'", `\'`) + "'", nil
@@ -337,6 +326,9 @@ func resolveConcat(args []Expr) ([]schema.Type, schema.Type, error) {
 		return nil, schema.Type{Kind: schema.String}, nil
 	}
 	if t := args[0].Type(); t.Kind == schema.Array {
+		if slices.ContainsFunc(args, func(e Expr) bool { return !e.Type().Equal(t) }) {
+			t = schema.Type{}
+		}
 		return nil, t, &UnsupportedError{Reason: "arrays are not evaluated"}
 	}
 	return texts(len(args), 0)(args)
@@ -497,7 +489,19 @@ func translateTo(to []rune, a []Value) (Value, error) {
 	}, a[0].S)), nil
 }
 
+func resolveReverse(args []Expr) ([]schema.Type, schema.Type, error) {
+	if len(args) == 1 && args[0].Type().Kind == schema.Array {
+		return ofCollection(asFirst, schema.Array)(args)
+	}
+	return signature(asFirst, 0, aStringOrBinary)(args)
+}
+
 func reverse(a []Value) Value {
+	if a[0].Type.Kind == schema.Array {
+		elements := a[0].parts()
+		slices.Reverse(elements)
+		return listOf(a[0].Type, elements)
+	}
 	if a[0].Type.Kind != schema.Binary {
 		return StringOf(string(sqltext.AppendReversed(nil, a[0].S)))
 	}

@@ -53,19 +53,20 @@ func TestLookup(t *testing.T) {
 func TestBindOpaqueFunctions(t *testing.T) {
 	table := testTable(t)
 	for sql, want := range map[string]string{
-		"rand() > 0.5":                  "its value may differ",
-		"slice(arr, 1, 1) IS NULL":      "function of arrays",
-		"get_json_object(s, '$') = 'a'": "documents inside values",
-		"sin(d) > 0":                    "trigonometry",
-		"my_udf(i) = 1":                 "my_udf is not known here",
-		"upper(lc) = 'A'":               "collated strings",
-		"rand()":                        "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN",
-		"uuid()":                        "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN",
-		"max(i) > 1":                    "INVALID_WHERE_CONDITION",
-		"explode(arr) = 1":              "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT",
-		"row_number() = 1":              "WINDOW_FUNCTION_WITHOUT_OVER_CLAUSE",
-		"grouping(i) = 1":               "UNSUPPORTED_GROUPING_EXPRESSION",
-		"range(1) = 1":                  "UNRESOLVED_ROUTINE",
+		"rand() > 0.5":                    "its value may differ",
+		"slice(arr, 1, 1) IS NULL":        "function of arrays",
+		"json_array_length(s) = 1":        "documents inside values",
+		"get_json_object(s, '$.*') = 'a'": "a JSON path with",
+		"sin(d) > 0":                      "trigonometry",
+		"my_udf(i) = 1":                   "my_udf is not known here",
+		"upper(lc) = 'A'":                 "collated strings",
+		"rand()":                          "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN",
+		"uuid()":                          "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN",
+		"max(i) > 1":                      "INVALID_WHERE_CONDITION",
+		"explode(arr) = 1":                "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT",
+		"row_number() = 1":                "WINDOW_FUNCTION_WITHOUT_OVER_CLAUSE",
+		"grouping(i) = 1":                 "UNSUPPORTED_GROUPING_EXPRESSION",
+		"range(1) = 1":                    "UNRESOLVED_ROUTINE",
 	} {
 		e, err := Parse(sql, ParseOptions{})
 		if err != nil {
@@ -320,23 +321,23 @@ func FuzzFunctions(f *testing.F) {
 	})
 }
 
-// TestInexactFunctions checks comparisons with exp and similar functions. A definite result must not depend on the last
-// digit, in which engines differ.
+// TestInexactFunctions checks comparisons with expm1 and similar functions. A definite result must not depend on the
+// last digit, in which engines differ.
 func TestInexactFunctions(t *testing.T) {
 	table := testTable(t)
 	for sql, want := range map[string]string{
-		"exp(d) > 2.7D":                "true",
-		"exp(d) > 2.8D":                "false",
-		"exp(d) > 2.718281828459045D":  "doubt",
-		"exp(d) <> 2.718281828459045D": "doubt",
-		"exp(d) = exp(d + 0D)":         "doubt",
-		"exp(1) > 2.7D":                "true",
-		"ln(d - 1) > 0":                "null",
-		"ln(d - 1) IS NULL":            "true",
-		"ln(d) IS NULL":                "false",
-		"floor(exp(d)) = 2":            "doubt",
-		"exp(d * 1000) > 5D":           "doubt", // the last digit also decides whether the result is infinite
-		"pow(d, 'NaN') > 5D":           "true",
+		"expm1(d) > 1.7D":                "true",
+		"expm1(d) > 1.8D":                "false",
+		"expm1(d) > 1.718281828459045D":  "doubt",
+		"expm1(d) <> 1.718281828459045D": "doubt",
+		"expm1(d) = expm1(d + 0D)":       "doubt",
+		"expm1(1) > 1.7D":                "true",
+		"log1p(d - 2) > 0":               "null",
+		"log1p(d - 2) IS NULL":           "true",
+		"log1p(d) IS NULL":               "false",
+		"floor(expm1(d)) = 1":            "doubt",
+		"expm1(d * 1000) > 5D":           "doubt", // the last digit also decides whether the result is infinite
+		"cbrt(d * 'NaN') > 5D":           "true",
 	} {
 		p := mustBind(t, sql, table)
 		v, err := p.Eval(oneValue{FloatOf(schema.Double, 1)})

@@ -61,19 +61,22 @@ type Function struct {
 	// is true if the UTC offset of the time zone changes at any time.
 	Disorder func(args []Expr, offsetChanges bool) int64
 	// Zoned means that the result depends on Env.Zone. It is then monotonic only while the UTC offset is constant.
-	Zoned  bool
-	offset offsetEffect // how the offset affects the result of a Zoned function
-	named  bool         // an argument is the name of a time zone
-	lambda string       // SQL of the lambda that follows the first argument; see binder.lambda
-	clock  bool         // depends on Env.Now if called without arguments
+	Zoned   bool
+	offset  offsetEffect // how the offset affects the result of a Zoned function
+	named   bool         // an argument is the name of a time zone
+	lambda  string       // SQL of the lambda that follows the first argument; see binder.lambda
+	viaText bool         // Rewrite returns a cast, which goes through a string if the types allow no direct one
+	clock   bool         // depends on Env.Now if called without arguments
 	// Inexact means that the result is a double, and that Spark's result may differ from that of Eval by up to
 	// [javamath.Slack]. Equality with such a result proves nothing, and calls are not folded to literals.
 	Inexact bool
+	// Random means that each call of Eval returns another value, as for uuid(). Only [BindValue] binds such calls.
+	Random bool
 
 	// reason is set for functions that Spark supports and this engine doesn't. It explains to users why a call becomes
 	// Opaque. resolve may still be set, to determine the type of the call.
 	reason string
-	// volatile functions depend on more than their arguments and Env, such as rand, uuid and input_file_name. They have
+	// volatile functions depend on more than their arguments and Env, such as rand and input_file_name. They have
 	// a reason.
 	volatile bool
 	// present means that the result is never NULL.

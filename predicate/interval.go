@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deltaskip/deltaskip/internal/value/civil"
+	"github.com/deltaskip/deltaskip/internal/value/lazy"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -35,8 +36,9 @@ var intervalTypes = func() map[string]schema.Type {
 }()
 
 var (
-	dayInterval     = intervalTypes["interval day"]
-	dayTimeInterval = intervalTypes["interval day to second"]
+	dayInterval       = intervalTypes["interval day"]
+	dayTimeInterval   = intervalTypes["interval day to second"]
+	yearMonthInterval = intervalTypes["interval year to month"]
 )
 
 func intervalName(from, to int) string {
@@ -163,9 +165,11 @@ func intervalValue(parts []intervalPart) (Value, error) {
 	return Value{Type: t, I: micros}, nil
 }
 
+var signAndSpace = lazy.Regexp(`([-+])\s+`)
+
 // splitInterval splits text such as '1 day -2 hours' into parts.
 func splitInterval(p intervalPart) ([]intervalPart, error) {
-	words := strings.Fields(p.value)
+	words := strings.Fields(signAndSpace().ReplaceAllString(p.value, "$1"))
 	if len(words) > 0 && strings.EqualFold(words[0], "interval") {
 		words = words[1:]
 	}
@@ -211,6 +215,9 @@ func (p intervalPart) amount() (months, micros int64, err error) {
 		whole, fraction, pointed := strings.Cut(field, ".")
 		if pointed && (units[i] != "second" || len(fraction) > 9) {
 			return 0, 0, &intervalError{"INVALID_INTERVAL_FORMAT.INVALID_FRACTION", invalid.Error()}
+		}
+		if whole == "" && fraction != "" && p.to == "" {
+			whole = "0"
 		}
 		n, err := strconv.ParseUint(whole, 10, 62)
 		// All fields except the first must be less than the next larger unit. For example, 25 hours are not allowed

@@ -3,6 +3,7 @@ package predicate
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -86,6 +87,9 @@ func (t token) is(text string) bool {
 	}
 	return false
 }
+
+// isAny reports whether the token is one of the symbols or keywords.
+func (t token) isAny(texts ...string) bool { return slices.ContainsFunc(texts, t.is) }
 
 // symbols are the operators and punctuation. Longer symbols come before their prefixes.
 var symbols = []string{

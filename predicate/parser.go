@@ -135,6 +135,18 @@ func (p *parser) accept(text string) bool {
 	return true
 }
 
+// acceptAll consumes a sequence of keywords, or nothing.
+func (p *parser) acceptAll(texts ...string) bool {
+	ahead := *p
+	for _, text := range texts {
+		if !ahead.accept(text) {
+			return false
+		}
+	}
+	*p = ahead
+	return true
+}
+
 func (p *parser) expect(text string) error {
 	if !p.accept(text) {
 		return p.unexpected(strconv.Quote(text))
@@ -301,15 +313,13 @@ func (p *parser) between(x Expr, negated bool) (Expr, error) {
 
 func (p *parser) in(x Expr, negated bool) (Expr, error) {
 	p.advance()
-	if p.tok.is("(") && isQuery(p.peek()) {
-		start := p.tok.start
-		if err := p.skipParentheses(); err != nil {
+	if p.atQuery() {
+		query, err := p.subquery()
+		if err != nil {
 			return nil, err
 		}
-		sql := x.String() + " IN " + p.source(start)
-		return negate(&Opaque{
-			SQL: sql, Reason: "a subquery is evaluated by the engine that runs it", args: []Expr{x}, Typ: booleanType,
-		}, negated), nil
+		sql := x.String() + " IN " + query.SQL
+		return negate(&Opaque{SQL: sql, Reason: subqueryReason, args: []Expr{x}, Typ: booleanType}, negated), nil
 	}
 	start := p.tok.start
 	list, err := nested(p, p.parenthesized)
@@ -321,16 +331,27 @@ func (p *parser) in(x Expr, negated bool) (Expr, error) {
 
 // parenthesized parses "(e1, …, en)" with at least one expression.
 func (p *parser) parenthesized() ([]Expr, error) {
+	list, err := p.fields(func(*fieldList) {})
+	return list.values, err
+}
+
+// fields is like parenthesized. It calls after behind each expression.
+func (p *parser) fields(after func(*fieldList)) (list fieldList, err error) {
+	start := p.tok.start
 	if err := p.expect("("); err != nil {
-		return nil, err
+		return list, err
 	}
-	var list []Expr
 	for {
 		e, err := p.expression()
 		if err != nil {
-			return nil, err
+			return list, err
 		}
-		list = append(list, e)
+		if len(list.values) == 0 && p.continuesQuery(e) {
+			query, err := p.restOfQuery(start)
+			return fieldList{values: []Expr{query}}, err
+		}
+		list.values = append(list.values, e)
+		after(&list)
 		if !p.accept(",") {
 			return list, p.expect(")")
 		}
@@ -374,11 +395,11 @@ func (p *parser) like(x Expr, negated bool) (Expr, error) {
 		if tok.kind != tokenString {
 			return nil, p.unexpected("the escape character as a string")
 		}
+		tok.text = p.joinedStrings()
 		if utf8.RuneCountInString(tok.text) != 1 {
 			return nil, p.fail("INVALID_ESC", tok.start, "the escape string %q is not one character", tok.text)
 		}
 		like.Escape, _ = utf8.DecodeRuneInString(tok.text)
-		p.advance()
 	}
 	return negate(like, negated), nil
 }
@@ -479,7 +500,7 @@ func (p *parser) unary() (Expr, error) {
 
 var unaryOperators = map[string]string{"-": "negative", "+": "positive", "~": "~"}
 
-// suffixes parses casts, collations, indexes and fields after a primary expression.
+// suffixes parses casts, collations, indexes, fields and paths after a primary expression.
 func (p *parser) suffixes(e Expr) (Expr, error) {
 	depth := p.depth
 	defer func() { p.depth = depth }()
@@ -495,6 +516,12 @@ func (p *parser) suffixes(e Expr) (Expr, error) {
 				return nil, err
 			}
 			e = &Cast{X: e, To: to}
+		case p.tok.is(":") && (isName(p.peek()) || p.peek().is("[")):
+			path, err := p.variantPath()
+			if err != nil {
+				return nil, err
+			}
+			e = &Call{Name: "variant_get", Args: []Expr{e, Lit(path)}}
 		case p.tok.is("COLLATE") && isName(p.peek()):
 			p.advance()
 			name, err := p.qualifiedName()
@@ -525,14 +552,38 @@ func (p *parser) suffixes(e Expr) (Expr, error) {
 	}
 }
 
+// variantPath parses a path into a variant, such as :a.b[0]['c d']. It returns the path in the syntax of variant_get.
+func (p *parser) variantPath() (string, error) {
+	var path strings.Builder
+	path.WriteString("$")
+	for first := true; first || p.tok.isAny(".", "["); first = false {
+		if !p.tok.is("[") {
+			p.advance()
+		}
+		inBrackets := p.accept("[")
+		switch {
+		case inBrackets && p.tok.kind == tokenNumber:
+			path.WriteString("[" + p.tok.text + "]")
+		case inBrackets && p.tok.kind == tokenString, !inBrackets && isName(p.tok):
+			path.WriteString("['" + p.tok.text + "']")
+		default:
+			return "", p.unexpected("a field's name or a position")
+		}
+		p.advance()
+		if inBrackets && !p.accept("]") {
+			return "", p.unexpected(`"]"`)
+		}
+	}
+	return path.String(), nil
+}
+
 // These are the names of the calls for x[i] and x.f.
 const (
 	indexName = "[]"
 	fieldName = "."
 )
 
-func isName(t token) bool  { return t.kind == tokenWord || t.kind == tokenQuoted }
-func isQuery(t token) bool { return t.is("SELECT") || t.is("WITH") }
+func isName(t token) bool { return t.kind == tokenWord || t.kind == tokenQuoted }
 
 func (p *parser) primary() (Expr, error) {
 	tok := p.tok
@@ -571,27 +622,35 @@ func (p *parser) primary() (Expr, error) {
 
 // group parses a subquery, a row or an expression in parentheses.
 func (p *parser) group() (Expr, error) {
-	start := p.tok.start
-	if isQuery(p.peek()) {
-		if err := p.skipParentheses(); err != nil {
-			return nil, err
-		}
-		return &Opaque{SQL: p.source(start), Reason: "a subquery is evaluated by the engine that runs it"}, nil
+	if p.atQuery() {
+		return p.subquery()
 	}
-	list, err := p.parenthesized()
+	list, err := p.fields(func(list *fieldList) {
+		if len(list.values) > 1 { // one value with an alias is no row
+			p.alias(list, ",", ")")
+		} else {
+			p.alias(list, ",")
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
-	if len(list) > 1 {
-		return &Call{Name: "struct", Args: list}, nil
+	if len(list.values) > 1 {
+		return list.call(), nil
 	}
-	return list[0], nil
+	return list.values[0], nil
 }
 
 // skipParentheses skips a balanced pair of parentheses and its contents.
 func (p *parser) skipParentheses() error {
 	start := p.tok.start
-	for depth := 0; ; {
+	p.advance()
+	return p.skipToClosing(start)
+}
+
+// skipToClosing skips the rest of the parentheses that open at an offset.
+func (p *parser) skipToClosing(start int) error {
+	for depth := 1; depth > 0; p.advance() {
 		switch {
 		case p.tok.is("("):
 			depth++
@@ -600,11 +659,8 @@ func (p *parser) skipParentheses() error {
 		case p.tok.kind == tokenEOF:
 			return p.lexer.fail(start, "the parenthesis is not closed")
 		}
-		p.advance()
-		if depth == 0 {
-			return nil
-		}
 	}
+	return nil
 }
 
 // word parses an expression that starts with an unquoted word. Spark has no reserved words, so a word is a name unless
@@ -628,14 +684,12 @@ func (p *parser) word() (Expr, error) {
 	case "EXISTS":
 		ahead := *p
 		ahead.advance()
-		if next.is("(") && isQuery(ahead.peek()) {
-			p.advance()
+		if ahead.atQuery() {
+			*p = ahead
 			if err := p.skipParentheses(); err != nil {
 				return nil, err
 			}
-			return &Opaque{
-				SQL: p.source(start), Reason: "a subquery is evaluated by the engine that runs it", Typ: booleanType,
-			}, nil
+			return &Opaque{SQL: p.source(start), Reason: subqueryReason, Typ: booleanType}, nil
 		}
 	case "INTERVAL":
 		if next.kind == tokenString || next.kind == tokenNumber || next.is("-") || next.is("+") {
@@ -643,9 +697,9 @@ func (p *parser) word() (Expr, error) {
 		}
 	case "BETWEEN", "IN", "LIKE", "ILIKE", "RLIKE", "AND", "OR", "WHEN", "THEN", "ELSE", "END", "SELECT",
 		"FROM", "AS", "IS":
-		// Spark's grammar allows these words as names, but columns are hardly ever called that. Rejecting them here
-		// gives an error at the correct place.
-		if !next.is(".") && !(next.is("(") && strings.HasSuffix(upper, "LIKE")) {
+		// Spark's grammar allows these words as names. If no operator follows, an operand is missing. Rejecting the
+		// word here gives that error at the correct place.
+		if !next.is("(") && !followsOperand(next) {
 			return nil, p.unexpected("an expression")
 		}
 	}

@@ -1,6 +1,7 @@
 package predicate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -26,57 +27,6 @@ func (p *parser) cast(try bool) (Expr, error) {
 	return &Cast{X: x, To: to, Try: try}, p.expect(")")
 }
 
-// dataType parses a type with its arguments.
-func (p *parser) dataType() (schema.Type, error) {
-	start := p.tok.start
-	if p.tok.kind != tokenWord {
-		return schema.Type{}, p.unexpected("a type")
-	}
-	interval, str := p.tok.is("INTERVAL"), p.tok.is("STRING")
-	// For other types, < is an operator, as in i::int < 5.
-	nested := p.tok.is("ARRAY") || p.tok.is("MAP") || p.tok.is("STRUCT")
-	p.advance()
-	switch {
-	case p.tok.is("("):
-		if err := p.skipParentheses(); err != nil {
-			return schema.Type{}, err
-		}
-	case nested && (p.tok.is("<") || p.tok.is("<>")):
-		for depth := 0; ; {
-			if p.tok.kind == tokenEOF {
-				return schema.Type{}, p.unexpected(`">"`)
-			}
-			if p.tok.kind == tokenSymbol {
-				depth += strings.Count(p.tok.text, "<") - strings.Count(p.tok.text, ">")
-			}
-			p.advance()
-			if depth <= 0 {
-				break
-			}
-		}
-	case interval && p.tok.kind == tokenWord && p.peek().is("TO"):
-		for range 3 { // such as DAY TO SECOND
-			p.advance()
-		}
-	case interval && p.tok.kind == tokenWord:
-		p.advance()
-	case str && p.tok.is("COLLATE"):
-		for range 2 {
-			p.advance()
-		}
-	}
-	text := p.lexer.sql[start:p.prevEnd] // a parameter is no part of a type
-	t, err := schema.ParseType(text)
-	if err != nil {
-		class := "UNSUPPORTED_DATATYPE"
-		if strings.HasPrefix(strings.ToLower(text), "dec") {
-			class = "DECIMAL_PRECISION_EXCEEDS_MAX_PRECISION"
-		}
-		return schema.Type{}, p.fail(class, start, "%q is not a type", text)
-	}
-	return t, nil
-}
-
 // castFunctions are the types that can be called as a function to cast a value.
 var castFunctions = map[string]bool{
 	"boolean": true, "tinyint": true, "smallint": true, "int": true, "bigint": true, "float": true, "double": true,
@@ -98,16 +48,27 @@ func (p *parser) functionCall(start int, qualified []string) (Expr, error) {
 	if err := p.expect("("); err != nil {
 		return nil, err
 	}
-	lambda, err := p.arguments(c)
+	unread, err := p.arguments(c)
 	if err != nil {
 		return nil, err
 	}
+	if name == "identifier" && p.tok.is("(") { // it names the function
+		p.advance()
+		c.Args = nil
+		if _, err = p.arguments(c); err != nil {
+			return nil, err
+		}
+		unread = "a computed name"
+	}
+	p.acceptAll("RESPECT", "NULLS")
+	fn, known := Lookup(name)
 	switch {
 	case p.tok.is("OVER") && (p.peek().is("(") || isName(p.peek())):
 		return nil, p.fail("_LEGACY_ERROR_TEMP_1034", start, "a WHERE clause cannot hold the window function %s", name)
-	case lambda:
+	case known && fn.Rejected != "": // binding says why
+	case unread != "":
 		return &Opaque{
-			SQL: p.source(start), Reason: "this call with a lambda is not evaluated",
+			SQL: p.source(start), Reason: "this call with " + unread + " is not evaluated",
 			Typ: schema.Type{Kind: opaqueResults[name]}, args: c.Args, lambda: lambdaOf(c),
 		}, nil
 	case castFunctions[name] && len(c.Args) == 1:
@@ -118,12 +79,20 @@ func (p *parser) functionCall(start int, qualified []string) (Expr, error) {
 	return c, p.unitArgument(c, start)
 }
 
-// argument parses an argument of a function. For a lambda, it keeps the text and the columns that the lambda uses.
-func (p *parser) argument() (arg Expr, isLambda bool, err error) {
+// argument parses an argument of a function. If the argument is no plain expression, unread says what it is. For a
+// lambda, it keeps the text and the columns that the lambda uses.
+func (p *parser) argument() (arg Expr, unread string, err error) {
 	start := p.tok.start
-	if p.tok.is("*") {
-		p.advance()
-		return &Opaque{SQL: "*", Reason: "all columns"}, false, nil
+	if p.acceptStar() {
+		if p.tok.is("EXCEPT") && p.peek().is("(") {
+			p.advance()
+			err = p.skipParentheses()
+		}
+		return &Opaque{SQL: p.source(start), Reason: "all columns"}, "a star", err
+	}
+	if p.acceptArgumentName() {
+		arg, err = p.expression()
+		return arg, "a named argument", err
 	}
 	ahead := *p
 	if tokens, ok := ahead.lambdaParameters(); ok {
@@ -135,17 +104,44 @@ func (p *parser) argument() (arg Expr, isLambda bool, err error) {
 		}
 		body, err := p.expression()
 		if err != nil {
-			return nil, false, err
+			return nil, "", err
 		}
 		p.names.endLambda(start, parameters)
 		o := &Opaque{SQL: p.source(start), Reason: "a lambda", args: freeColumns(body, parameters)}
 		if len(parameters) == 1 {
 			o.lambda = &lambda{parameter: parameters[0], body: body}
 		}
-		return o, true, nil
+		return o, "a lambda", nil
 	}
 	arg, err = p.expression()
-	return arg, false, err
+	return arg, "", err
+}
+
+// acceptStar consumes "*" or "a.b.*".
+func (p *parser) acceptStar() bool {
+	ahead := *p
+	for isName(ahead.tok) && ahead.peek().is(".") {
+		ahead.advance()
+		ahead.advance()
+	}
+	if !ahead.accept("*") {
+		return false
+	}
+	*p = ahead
+	return true
+}
+
+// acceptArgumentName consumes "name =>".
+func (p *parser) acceptArgumentName() bool {
+	if !isName(p.tok) {
+		return false
+	}
+	arrow := p.peek()
+	if !strings.HasPrefix(p.lexer.sql[arrow.start:], "=>") || !arrow.is("=") {
+		return false
+	}
+	p.advance()
+	return p.acceptAll("=", ">")
 }
 
 // lambdaParameters consumes "x ->" or "(x, y) ->". It returns false if neither is next.
@@ -210,26 +206,29 @@ func (p *parser) unitArgument(c *Call, start int) error {
 	return nil
 }
 
-// arguments parses the arguments of a call and the closing parenthesis. It reports whether one of them is a lambda.
-func (p *parser) arguments(c *Call) (lambda bool, err error) {
+// arguments parses the arguments of a call and the closing parenthesis. unread is that of an argument.
+func (p *parser) arguments(c *Call) (unread string, err error) {
 	if p.accept(")") {
-		return false, nil
+		return "", nil
 	}
 	switch c.Name {
 	case "extract":
 		if isName(p.tok) && p.peek().is("FROM") {
-			return false, p.extractArguments(c)
+			return "", p.extractArguments(c)
 		}
 	case "trim":
 		if ok, err := p.trimOption(c); err != nil || ok {
-			return false, err
+			return "", err
 		}
 	}
 	if p.tok.is("DISTINCT") && p.peek().kind != tokenSymbol {
 		if fn, ok := Lookup(c.Name); ok && fn.Rejected == "" {
-			return false, p.fail("INVALID_SQL_SYNTAX.FUNCTION_WITH_UNSUPPORTED_SYNTAX",
+			return "", p.fail("INVALID_SQL_SYNTAX.FUNCTION_WITH_UNSUPPORTED_SYNTAX",
 				p.tok.start, "%s does not take DISTINCT", c.Name)
 		}
+		p.advance()
+	}
+	if next := p.peek(); p.tok.is("ALL") && next.kind != tokenSymbol && !followsOperand(next) {
 		p.advance()
 	}
 	// Some functions accept keywords in place of commas, including IN. So parse the first argument only up to such a
@@ -238,36 +237,44 @@ func (p *parser) arguments(c *Call) (lambda bool, err error) {
 	if len(keywords) > 0 && !p.tok.is("NOT") && !p.tok.is("!") {
 		first, err := p.value(0)
 		if err != nil {
-			return false, err
+			return "", err
 		}
 		if p.tok.is(keywords[0]) {
 			c.Args = []Expr{first}
 			if c.Name == "trim" {
-				return false, p.trimSource(c, "btrim")
+				return "", p.trimSource(c, "btrim")
 			}
-			return false, p.keywordArguments(c, keywords)
+			return "", p.keywordArguments(c, keywords)
 		}
 		if first, err = p.predicate(first); err != nil {
-			return false, err
+			return "", err
 		}
 		if first, err = p.restOfExpression(first); err != nil {
-			return false, err
+			return "", err
 		}
 		c.Args = append(c.Args, first)
 	}
-	for len(c.Args) == 0 || p.tok.is(",") {
-		if len(c.Args) > 0 {
-			p.advance()
-		}
-		arg, isLambda, err := p.argument()
+	list := fieldList{values: c.Args}
+	for len(list.values) == 0 || p.accept(",") || isSubstring(c) && p.accept("FOR") {
+		arg, kind, err := p.argument()
 		if err != nil {
-			return false, err
+			return "", err
 		}
-		lambda = lambda || isLambda
-		c.Args = append(c.Args, arg)
+		unread = cmp.Or(unread, kind)
+		list.values = append(list.values, arg)
+		if c.Name == "struct" {
+			p.alias(&list, ",", ")")
+		}
 	}
-	return lambda, p.expect(")")
+	c.Args = list.values
+	if c.Name == "struct" {
+		*c = *list.call()
+	}
+	return unread, p.expect(")")
 }
+
+// isSubstring reports whether a call takes a comma in the place of each keyword.
+func isSubstring(c *Call) bool { return c.Name == "substring" || c.Name == "substr" }
 
 // argumentKeywords are the keywords between the arguments of functions with a special syntax. The last keyword is
 // optional.
@@ -293,7 +300,7 @@ func (p *parser) extractArguments(c *Call) error {
 // keywordArguments parses "KEYWORD b KEYWORD c)" after the first argument.
 func (p *parser) keywordArguments(c *Call, keywords []string) error {
 	for _, keyword := range keywords {
-		if !p.accept(keyword) {
+		if !p.accept(keyword) && !(isSubstring(c) && p.accept(",")) {
 			break
 		}
 		arg, err := p.value(0)

@@ -13,14 +13,16 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// stringLiteral parses a string. Adjacent strings are joined.
-func (p *parser) stringLiteral() Expr {
+func (p *parser) stringLiteral() Expr { return &Literal{Value: StringOf(p.joinedStrings())} }
+
+// joinedStrings consumes a string. Adjacent strings are joined.
+func (p *parser) joinedStrings() string {
 	var parts []string
 	for p.tok.kind == tokenString {
 		parts = append(parts, p.tok.text)
 		p.advance()
 	}
-	return &Literal{Value: StringOf(strings.Join(parts, ""))}
+	return strings.Join(parts, "")
 }
 
 // number parses a numeric literal and gives it the type that Spark gives it. The suffix determines the type. Without
@@ -182,7 +184,11 @@ func (p *parser) interval() (Expr, error) {
 			return nil, p.unexpected("an interval's value")
 		}
 		part.value, part.quoted = p.tok.text, p.tok.kind == tokenString
-		p.advance()
+		if part.quoted {
+			part.value = p.joinedStrings()
+		} else {
+			p.advance()
+		}
 		if p.tok.kind == tokenWord && isIntervalUnit(p.tok.text) {
 			part.unit = p.tok.text
 			p.advance()

@@ -88,7 +88,7 @@ func deterministic(e Expr) bool {
 	if opaque, ok := e.(*Opaque); ok {
 		return opaque.lo != nil // constant, although the exact value is unknown
 	}
-	return !anyChild(e, func(c Expr) bool { return !deterministic(c) })
+	return !isRandomCall(e) && !anyChild(e, func(c Expr) bool { return !deterministic(c) })
 }
 
 // MayRaise reports whether evaluating an expression may cause an ANSI error on some row. Comparisons and IS NULL don't

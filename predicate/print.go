@@ -123,7 +123,7 @@ func (p printer) operand(e Expr) string {
 // infixCalls are the calls that are not printed as name(arguments).
 var infixCalls = map[string]bool{
 	"<<": true, ">>": true, ">>>": true, "&": true, "^": true, "|": true, "~": true, "collate": true, "rlike": true,
-	indexName: true, fieldName: true, "between": true,
+	indexName: true, fieldName: true, "between": true, "+": true, "-": true, "*": true, "/": true,
 }
 
 // operands prints operands with an operator between them.

@@ -13,12 +13,13 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// TestAgainstSpark evaluates the expressions of three files in testdata, and compares them with the results
+// TestAgainstSpark evaluates the expressions of four files in testdata, and compares them with the results
 // of Spark 4.3 in ANSI mode. A line has an expression, its type, and its value: the value cast to a string as JSON,
 // NULL, or ! and an error class. A fourth column "opaque" marks expressions that are not evaluated on purpose: no
 // result is correct then, and any result is an error. A line "# zone Z" sets the session time zone.
 func TestAgainstSpark(t *testing.T) {
-	for _, path := range []string{"testdata/expressions.tsv", "testdata/functions.tsv", "testdata/collections.tsv"} {
+	for _, name := range []string{"expressions", "functions", "collections", "assignments"} {
+		path := "testdata/" + name + ".tsv"
 		t.Run(path, func(t *testing.T) { checkAgainstSpark(t, path) })
 	}
 }

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -138,14 +139,16 @@ func (d *ddlParser) word() string {
 	return d.text[start:d.pos]
 }
 
-// acceptWord consumes a keyword in any letter case, if it is next.
-func (d *ddlParser) acceptWord(keyword string) bool {
+// acceptWord consumes a sequence of keywords in any letter case, if it is next.
+func (d *ddlParser) acceptWord(keywords ...string) bool {
 	start := d.pos
-	if strings.EqualFold(d.word(), keyword) {
-		return true
+	for _, keyword := range keywords {
+		if !strings.EqualFold(d.word(), keyword) {
+			d.pos = start
+			return false
+		}
 	}
-	d.pos = start
-	return false
+	return true
 }
 
 // name consumes the name of a field, plain or in back quotes.
@@ -216,9 +219,14 @@ func (d *ddlParser) typ(depth int) (Type, error) {
 	switch kind {
 	case Decimal:
 		return d.decimal()
+	case Timestamp, TimestampNTZ:
+		return d.timestamp(name)
 	case String:
 		if d.acceptWord("collate") {
 			collation, err := d.name()
+			for err == nil && d.accept('.') { // as in system.builtin.utf8_lcase
+				collation, err = d.name()
+			}
 			if err != nil {
 				return Type{}, err
 			}
@@ -226,6 +234,23 @@ func (d *ddlParser) typ(depth int) (Type, error) {
 		}
 	}
 	return Type{Kind: kind}, nil
+}
+
+// timestamp consumes the precision and the words about the zone that may follow the name of a type of timestamps.
+func (d *ddlParser) timestamp(name string) (Type, error) {
+	const microseconds = 6 // digits
+	args, err := d.numbers()
+	switch {
+	case err != nil:
+		return Type{}, err
+	case args != nil && !slices.Equal(args, []int{microseconds}):
+		return Type{}, d.fail("timestamps have the precision %d", microseconds)
+	case name == "timestamp" && d.acceptWord("without", "time", "zone"):
+		return Type{Kind: TimestampNTZ}, nil
+	case name == "timestamp":
+		d.acceptWord("with", "local", "time", "zone")
+	}
+	return Type{Kind: ddlNames[name]}, nil
 }
 
 func (d *ddlParser) decimal() (Type, error) {

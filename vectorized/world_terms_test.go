@@ -183,6 +183,8 @@ var otherNumberTerms = []string{
 	"space(a)", "repeat('x', a)", "elt(a, 'y', 'x')", "chr(a)", "hex(a)", "bin(a)", "from_unixtime(a)",
 	"make_date(2024, a, 1)", "make_timestamp(2024, a, 1, 0, 0, 0)", "make_timestamp_ntz(2024, a, 1, 0, 0, 0)",
 	"try_make_timestamp(2024, a, 1, 0, 0, 0)", "try_make_timestamp_ntz(2024, a, 1, 0, 0, 0)",
+	"`+`(a, 1)", "`-`(a, 1)", "`*`(a, 2)", "`/`(a, 2)", "and(a > 0, a < 2)", "or(a < 0, a > 2)", "in(a, 1, 2)",
+	"TIMESTAMP'2024-01-31 00:00:00' + a * INTERVAL 1 DAY", "DATE'2024-01-31' - INTERVAL 1 YEAR / a",
 	"greatest(a, -a, a + 1, a + 2, a + 3, a + 4)", "greatest(a, -a, a + 1, a + 2, a + 3, a + 4, a + 5)",
 
 	"size(array(a))", "array_size(array(a))", "array_min(array(a, 1))", "array_max(array(a, 1))",
@@ -207,6 +209,7 @@ var otherTextTerms = []string{
 	"md5(a)", "sha1(a)", "sha2(a, 256)", "crc32(a)", "luhn_check(a)", "like(a, '1%')", "ilike(a, 'A%')",
 	"regexp_like(a, '^1')", "regexp_count(a, '1')", "regexp_instr(a, '1')", "regexp_substr(a, '1')",
 	"regexp_extract(a, '1', 0)", "regexp_replace(a, '1', 'x')", "array_join(split(a, '-'), '')",
+	"get_json_object(a, '$')", "concat_ws('x', split(a, '-'))",
 	"date(a)", "to_date(a, 'yyyy-MM-dd')", "try_to_date(a)",
 	"timestamp(a)", "to_timestamp(a, 'yyyy-MM-dd')", "try_to_timestamp(a)", "to_timestamp_ntz(a)",
 }

@@ -63,19 +63,19 @@ var plainKernels = map[string]kernel{
 	"exp":   total(javamath.Exp),
 	"pow":   onPairs(func(x, y float64) (float64, bool) { return javamath.Pow(x, y), true }),
 	"log1p": total(math.Log1p),
-	"ln":    logarithm(1),
-	"log2":  logarithm(math.Ln2),
-	"log10": logarithm(math.Ln10),
+	"ln":    logarithm(javamath.Log),
+	"log2":  logarithm(javamath.Log2),
+	"log10": logarithm(javamath.Log10),
 }
 
-// logarithm returns the kernel of a logarithm, given the natural logarithm of its base.
+// logarithm returns the kernel of a logarithm. The result is NULL at and below 0.
 //
 //go:noinline
-func logarithm(base float64) kernel {
+func logarithm(f func(float64) float64) kernel {
 	return func(c *call) uint64 {
 		for i := range bitset.EachBit(c.need) {
-			if x := c.args[0].floats[i]; x > 0 {
-				c.out.floats[i] = javamath.Log(x) / base
+			if x := c.args[0].floats[i]; !(x <= 0) {
+				c.out.floats[i] = f(x)
 			} else {
 				c.null |= 1 << i
 			}

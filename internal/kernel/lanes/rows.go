@@ -28,6 +28,9 @@ type Expression struct {
 func Compile(e predicate.Expr, env *predicate.Env) *Expression {
 	c := rowCompiler{env: env, nodes: map[any]*Node{}}
 	root := c.certain(e)
+	if predicate.IsRandom(e) { // a doubtful row would be evaluated twice, with other values
+		root = nil
+	}
 	return &Expression{source: e, env: env, root: root, columns: c.columns}
 }
 

@@ -94,6 +94,22 @@ func TestParameters(t *testing.T) {
 	}
 }
 
+func TestEachRowGetsItsOwnUUID(t *testing.T) {
+	const rows = 200 // in each of two files
+	lines := strings.Repeat(`{"id":1} `, rows)
+	table, _ := newTable(t, "id:int,a:string,b:string", nil, lines, lines)
+	must(table.UpdateExpr(t.Context(), "true", deltaskip.Assign("a = uuid(), b = concat(left(uuid(), 36), '')")))
+	seen := map[string]bool{}
+	type row struct{ A, B string }
+	for r, err := range deltaskip.ScanRows[row](t.Context(), table, deltaskip.Query{}) {
+		r = must(r, err)
+		seen[r.A], seen[r.B] = true, true
+	}
+	if want := 2 * 2 * rows; len(seen) != want {
+		t.Errorf("there are %d values, want %d", len(seen), want)
+	}
+}
+
 // Invariant 3.
 func TestRefusalsNeedNoRow(t *testing.T) {
 	table, _ := newTable(t, "id:int,day:date,at:timestamp,s:string,l:array<timestamp>,m:map<string,int>", nil)
@@ -105,8 +121,8 @@ func TestRefusalsNeedNoRow(t *testing.T) {
 		"m = map('hour', hour(at))":    "Options.Zone",
 		"l = array(day)":               "Options.Zone",
 		"id = ?":                       "the number of values is 0",
-		"id = pow(id, 2)":              "last digits",
-		"s = uuid()":                   "can't evaluate uuid()",
+		"id = cbrt(id)":                "last digits",
+		"s = uuid(1)":                  "can't evaluate uuid(1)",
 		"id = 1 + sum(id)":             "from each row, so it can't use sum(id)",
 		"id = explode(array(1))":       "from each row, so it can't use explode",
 		"id = rank() OVER ()":          "from each row, so it can't use a window function",

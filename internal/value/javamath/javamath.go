@@ -1,40 +1,44 @@
-// Package javamath has the functions for which package math is too far from Java's Math, and so from Spark.
+// Package javamath has functions with the results of Java's StrictMath, which Spark calls. They are equal in every bit,
+// on every processor. The results of package math differ in the last bit, and between processors.
+//
+// Java defines these results as those of the library fdlibm. So each function performs the operations of fdlibm's
+// method in the same order, and rounds after each one. Don't rearrange them.
 package javamath
 
 import "math"
 
-// Exp is [math.Exp], which overflows too early on some machines.
-func Exp(x float64) float64 {
-	if math.Abs(x) > 700 {
-		half := math.Exp(x / 2)
-		return half * half
+// mul returns the rounded product. Without the conversion, the compiler may fuse it with an addition, as on arm64.
+func mul(a, b float64) float64 { return float64(a * b) }
+
+// series returns c[0]*x + c[1]*x² + …, by Horner's rule.
+func series(x float64, c ...float64) float64 { return mul(x, polynomial(x, c...)) }
+
+// polynomial returns c[0] + c[1]*x + …, by Horner's rule.
+func polynomial(x float64, c ...float64) float64 {
+	sum := c[len(c)-1]
+	for i := len(c) - 2; i >= 0; i-- {
+		sum = c[i] + mul(x, sum)
 	}
-	return math.Exp(x)
+	return sum
 }
 
-// Log is [math.Log], which is wrong for subnormal numbers on some machines.
-func Log(x float64) float64 {
-	if x > 0 && x < 0x1p-1022 {
-		return math.Log(x*0x1p54) - 54*math.Ln2
-	}
-	return math.Log(x)
+// top returns the upper 32 bits of |x|. The methods choose their cases by these bits alone.
+func top(x float64) uint32 { return uint32(math.Float64bits(x)>>32) &^ (1 << 31) }
+
+// topFraction selects the 20 bits of the fraction in a result of top.
+const topFraction = 1<<20 - 1
+
+// head clears the lower 32 bits of x. The product of two heads is exact.
+func head(x float64) float64 { return math.Float64frombits(math.Float64bits(x) &^ (1<<32 - 1)) }
+
+// split returns m in [1, 2) and e with x = m * 2^e. x must be positive and finite.
+func split(x float64) (m float64, e int) {
+	m, e = math.Frexp(x)
+	return mul(2, m), e - 1
 }
 
-// Pow is Java's Math.pow, which returns NaN in some cases where others return 1. Its relative error is below 2^-41,
-// because the logarithm of a finite result is below 2^10. [math.Pow] alone exceeds that, because it multiplies errors
-// if the exponent is large. It is also slow for an exponent with a fraction.
-func Pow(x, y float64) float64 {
-	switch whole := y == math.Trunc(y); {
-	case math.IsNaN(y), math.IsInf(y, 0) && math.Abs(x) == 1:
-		return math.NaN()
-	case y == 2:
-		return x * x
-	case whole && math.Abs(y) <= 1024, y == 0.5, x == 0, math.IsInf(x, 0), math.IsInf(y, 0), x < 0 && !whole:
-		return math.Pow(x, y)
-	}
-	power := Exp(y * Log(math.Abs(x)))
-	if x < 0 && math.Mod(y, 2) != 0 {
-		return -power
-	}
-	return power
-}
+// ln 2 is the sum of these parts. The product of the high part with an exponent is exact.
+const (
+	ln2High = 0x1.62e42feep-1
+	ln2Low  = 0x1.a39ef35793c76p-33
+)
