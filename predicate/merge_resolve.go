@@ -17,8 +17,9 @@ import (
 // An expression that uses only the target is then valid for the target itself, and can become a read.
 
 // Resolve returns the statement with the names of a joined table, and that table. Its last column is the source. A name
-// that no table has, or both, is a [*BindError].
-func (m *Merge) Resolve(target, source *schema.Table) (*Merge, *schema.Table, error) {
+// that no table has, or both, is a [*BindError]. target has the columns that the statement adds, and existing doesn't:
+// such a column can be set, but not read.
+func (m *Merge) Resolve(existing, target, source *schema.Table) (*Merge, *schema.Table, error) {
 	sourceName := m.source[len(m.source)-1]
 	for namesColumn(sourceName, target) {
 		sourceName += "_"
@@ -28,7 +29,7 @@ func (m *Merge) Resolve(target, source *schema.Table) (*Merge, *schema.Table, er
 		Fields: append(slices.Clip(target.Fields), &schema.Field{Name: sourceName, Type: columns}),
 	}
 	sides := []mergeSide{
-		{name: m.target, table: target, hiddenFrom: NotMatched},
+		{name: m.target, table: existing, hiddenFrom: NotMatched},
 		{name: m.source, table: source, hiddenFrom: NotMatchedBySource, prefix: []string{sourceName}},
 	}
 	sql, err := m.names.rewrite(m.sql, joined, func(n writtenName) ([]string, error) { return m.resolve(n, sides) })

@@ -12,8 +12,7 @@ import (
 
 var capacity = flag.Bool("capacity", false, "TestCapacity simulates all arriving loads, and prints their figures")
 
-// publishedRows is the size of the table in docs/benchmarks.md.
-const publishedRows = 3_000_000
+var tableRows = flag.Int64("rows", 3_000_000, "the size of the table for BenchmarkRoutes and TestCapacity")
 
 var waitingLoads = []load{
 	{replicas: 1, callers: 32},
@@ -79,13 +78,13 @@ func TestCapacity(t *testing.T) {
 }
 
 func waitingDeployments() []deployment {
-	d := deployment{rows: publishedRows, settling: 5 * time.Second, length: 15 * time.Second}
+	d := deployment{rows: *tableRows, settling: 5 * time.Second, length: 15 * time.Second}
 	return onEachRoute(d, waitingLoads)
 }
 
 // arrivingDeployments settle for longer, because the replicas must first work off the backlog of their start.
 func arrivingDeployments() []deployment {
-	d := deployment{rows: publishedRows, settling: 15 * time.Second, length: 30 * time.Second}
+	d := deployment{rows: *tableRows, settling: 15 * time.Second, length: 30 * time.Second}
 	return onEachRoute(d, arrivingLoads)
 }
 
@@ -96,7 +95,7 @@ func tinyDeployments(loads ...load) []deployment {
 func onEachRoute(d deployment, loads []load) (all []deployment) {
 	d.seed = allcases.Seed()
 	for _, d.load = range loads {
-		for _, d.route = range []route{tableOwn, tableShared, engineShared} {
+		for _, d.route = range []route{statement, tableOwn, tableShared, engineShared} {
 			all = append(all, d)
 		}
 	}

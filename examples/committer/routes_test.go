@@ -25,6 +25,7 @@ type route struct {
 var (
 	tableOwn     = route{name: "table", open: openTable}
 	tableShared  = route{name: "table-shared", open: openTable, shared: true}
+	statement    = route{name: "merge", open: openStatement}
 	engineOwn    = route{name: "engine-own", open: openEngine}
 	engineShared = route{name: "engine", open: openEngine, shared: true} // the example's default
 )
@@ -45,6 +46,22 @@ func openTable(b testing.TB, store logstore.Store) (func(context.Context, visits
 	check(b, err)
 	return func(ctx context.Context, more visits) error {
 		_, err := table.Transact(ctx, func(tx *deltaskip.Tx) error { return countIn(ctx, tx, more) })
+		return err
+	}, table.Close
+}
+
+func openStatement(b testing.TB, store logstore.Store) (func(context.Context, visits) error, func()) {
+	const sql = `MERGE INTO t USING s ON t.id = s.id
+		WHEN MATCHED THEN UPDATE SET visits = t.visits + s.visits
+		WHEN NOT MATCHED THEN INSERT *`
+	table, err := deltaskip.Open(b.Context(), store, deltaskip.Options{})
+	check(b, err)
+	return func(ctx context.Context, more visits) error {
+		var source []counter
+		for id, n := range more {
+			source = append(source, counter{id, n})
+		}
+		_, err := table.MergeRows(ctx, sql, source)
 		return err
 	}, table.Close
 }

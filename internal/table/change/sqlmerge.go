@@ -33,7 +33,7 @@ type MergeCall struct {
 	o         Options // without Args
 
 	now      time.Time      // when the statement was first compiled. It is the time for all attempts
-	table    *schema.Table  // for which it is compiled
+	table    *schema.Table  // for which it is compiled, without the columns that it adds
 	compiled *clauses.Merge // nil until then
 }
 
@@ -58,9 +58,10 @@ func (c *MergeCall) Release() {
 	c.table, c.compiled = nil, nil
 }
 
-// compile compiles the statement, unless it has done so for the same definition.
-func (c *MergeCall) compile(v *View) error {
-	if c.table == v.Schema {
+// compile compiles the statement, unless it has done so for the same definition. existing is the view's table without
+// the columns that the statement adds.
+func (c *MergeCall) compile(v *View, existing *schema.Table) error {
+	if c.table == v.Schema && c.table == existing {
 		return nil
 	}
 	c.Release()
@@ -70,11 +71,11 @@ func (c *MergeCall) compile(v *View) error {
 	env := v.Txn.Env
 	env.Now = c.now
 	err := host.Guard(func() (err error) {
-		c.compiled, err = clauses.Compile(c.statement, v.Schema, c.source, env, c.allocator())
+		c.compiled, err = clauses.Compile(c.statement, existing, v.Schema, c.source, env, c.allocator())
 		return err
 	})
 	if err == nil {
-		c.table = v.Schema
+		c.table = existing
 	} else if !isAboutRow(err) && !host.IsPanic(err) {
 		err = &StatementError{err}
 	}
@@ -119,11 +120,12 @@ func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
 	x.small = c.source.NumRows() <= maxCallRows
 	var w *mergeWork
 	x.plan = func(v *View) (Work, error) {
+		existing := v.Schema
 		growth, err := c.addColumns(v)
 		if err != nil {
 			return Work{}, err
 		}
-		if err := c.compile(v); err != nil {
+		if err := c.compile(v, existing); err != nil {
 			return Work{}, err
 		}
 		w = newMergeWork(c, x, v)

@@ -22,7 +22,7 @@ func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Res
 	if c.source.NumRows() > maxTxRows || c.newColumns(v) != nil || c.DryRun || c.Confirm != nil {
 		return e, Result{}, errNeedsFiles
 	}
-	if err := c.compile(v); err != nil {
+	if err := c.compile(v, v.Schema); err != nil {
 		return e, Result{}, err
 	}
 	if c.compiled.Keys == nil || c.compiled.MayBeChanged != nil {

@@ -37,9 +37,11 @@ type compiler struct {
 	usedInSource                map[string]bool
 }
 
-// Compile binds a statement, and hashes its source. The result refers to the batch. The caller releases the result.
+// Compile binds a statement, and hashes its source. target is the existing table with the [NewColumns]. The result
+// refers to the batch. The caller releases the result.
 func Compile(
-	statement *predicate.Merge, target *schema.Table, source arrow.RecordBatch, env predicate.Env, mem memory.Allocator,
+	statement *predicate.Merge, existing, target *schema.Table, source arrow.RecordBatch,
+	env predicate.Env, mem memory.Allocator,
 ) (_ *Merge, err error) {
 	if source.NumRows() >= math.MaxInt32 {
 		return nil, fmt.Errorf("%d rows are too many for one MERGE: split the source", source.NumRows())
@@ -53,7 +55,7 @@ func Compile(
 	if c.sourceTable, err = sourceTable(source.Schema()); err != nil {
 		return nil, err
 	}
-	if c.statement, c.joined, err = statement.Resolve(target, c.sourceTable); err != nil {
+	if c.statement, c.joined, err = statement.Resolve(existing, target, c.sourceTable); err != nil {
 		return nil, err
 	}
 	c.sourceName = c.joined.Fields[len(target.Fields)].Name

@@ -287,7 +287,7 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 	var version int64
 	var id string
 	var err error
-	switch what := p.d.IntN(24); {
+	switch what := p.d.IntN(32); {
 	case what == 15:
 		return w.compact(ctx, t)
 	case what < 3:
@@ -309,6 +309,8 @@ func (w *writer) operate(ctx context.Context, number int64) error {
 			result, err = w.upsert(ctx, p, t)
 		case what < 11:
 			result, err = w.deleteKeys(ctx, p, t)
+		case what > 23:
+			result, err = w.merge(ctx, p, t)
 		case what > 17:
 			result, err = w.transact(ctx, p, t)
 		case what > 15:
