@@ -26,10 +26,10 @@
 //
 //	batch, err := records.Batch([]Event{{ID: 1}})
 //
-// [Table.UpdateExpr] changes rows by SQL expressions, and [Table.Update] by a function. [Table.AppendStream] and
-// [Table.Overwrite] take any number of rows. [Table.Transact] makes one commit of a function that reads, decides and
-// writes. [Table.Compact] merges small files. A [Collector] appends the rows of many callers as one file. These calls
-// repeat their work after a conflict.
+// [Table.Merge] runs a MERGE statement. [Table.UpdateExpr] changes rows by SQL expressions, and [Table.Update] by a
+// function. [Table.AppendStream] and [Table.Overwrite] take any number of rows. [Table.Transact] makes one commit of a
+// function that reads, decides and writes. [Table.Compact] merges small files. A [Collector] appends the rows of many
+// callers as one file. These calls repeat their work after a conflict.
 //
 // # Read rows
 //

@@ -142,6 +142,7 @@ type ChangeResult = params.Result
 //	Attempt          int    from 1
 //	Files, FilesDone int    in which rows may match
 //	RowsDeleted      int64  found so far
+//	PairsCompared    int64  by a MERGE whose ON has more than equalities
 type ChangeProgress = params.Progress
 
 // A CompactResult reports a compaction. [params.CompactResult] has the details.

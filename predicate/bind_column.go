@@ -84,7 +84,7 @@ func metadataColumn(e *Column) (Expr, error) {
 // namelessCalls are functions that can be called without parentheses, unless a column has the same name.
 var namelessCalls = map[string]bool{
 	"current_date": true, "current_timestamp": true, "current_time": true, "current_user": true, "user": true,
-	"session_user": true,
+	"session_user": true, "current_path": true, "localtime": true,
 }
 
 // field binds fields of an expression that is not a struct column. That is valid for arrays of structs, maps and

@@ -24,7 +24,7 @@ var groups = []struct {
 	{"Read and write rows, as Parquet, Arrow, JSON lines or CSV", []string{
 		"read, changes: Print rows, or what commits changed",
 		"append, upsert: Add rows, or replace them by key",
-		"update: Set columns to values or SQL expressions",
+		"update, merge: Set columns to values or SQL expressions, or run a MERGE",
 		"overwrite, delete: Replace or delete rows, after confirmation",
 	}},
 	{"Look at a table", []string{
@@ -101,7 +101,6 @@ var ourNames = map[string]string{
 	"select":   "deltaskip read TABLE",
 	"insert":   "deltaskip append TABLE FILE",
 	"create":   "deltaskip append TABLE FILE --create",
-	"merge":    "deltaskip upsert TABLE --key NAMES FILE",
 }
 
 // checkSQLName returns an error with our name for a statement of SQL that has no alias. It runs before the flags are

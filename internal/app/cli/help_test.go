@@ -135,7 +135,7 @@ func TestNamesOfSQLLeadToOurs(t *testing.T) {
 	s.run("describe t --json", exitDone, "deltaskip snapshot TABLE", `"version":1`)
 	s.run("help vacuum", exitDone, "deltaskip clean")
 	s.run("OPTIMIZE t", exitUsage, "deltaskip compact TABLE")
-	s.run("merge t --on id", exitUsage, "deltaskip upsert TABLE --key")
+	s.run("insert t --values 1", exitUsage, "deltaskip append TABLE FILE")
 	s.run("--json describe history t", exitUsage, "deltaskip log TABLE")
 }
 

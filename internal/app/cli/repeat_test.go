@@ -11,6 +11,7 @@ import (
 var writes = []string{
 	"append t b.jsonl",
 	"upsert t b.jsonl --key id",
+	"merge t b.jsonl --sql 'MERGE INTO t USING s ON false WHEN NOT MATCHED THEN INSERT (id) VALUES (id)' --yes",
 	"overwrite t b.jsonl --yes",
 	"update t --where true --set-expr 'id = id + 1' --yes",
 	"delete t --where 'id = 1' --yes",

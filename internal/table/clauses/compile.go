@@ -103,7 +103,7 @@ func (m *Merge) Pairs(target arrow.RecordBatch, targetRows, sourceRows []int) *P
 func (c *compiler) addClause(written predicate.MergeClause) (err error) {
 	clause := &Clause{Action: Update, Star: written.Star}
 	if written.If != nil {
-		if _, err := assign.BindExactly(written.If, c.joined, c.env); err != nil {
+		if _, err := c.checkCondition(written.If); err != nil {
 			return err
 		}
 		if clause.When, err = c.condition(written.IfText, written.If); err != nil {

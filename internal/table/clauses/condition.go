@@ -22,7 +22,16 @@ type sqlCondition struct {
 	filter  *filter.Filter
 }
 
-// condition compiles the AND of some conjuncts. It returns nil if there are none.
+// checkCondition binds a condition, and refuses it unless it can be evaluated exactly, and again after a conflict.
+func (c *compiler) checkCondition(e predicate.Expr) (predicate.Expr, error) {
+	bound, err := assign.BindExactly(e, c.joined, c.env)
+	if err == nil && predicate.IsRandom(bound) {
+		return nil, errors.New("a condition must have the same result each time: move the random part into the source")
+	}
+	return bound, err
+}
+
+// condition compiles the AND of some checked conjuncts. It returns nil if there are none.
 func (c *compiler) condition(text string, conjuncts ...predicate.Expr) (Condition, error) {
 	if len(conjuncts) == 0 {
 		return nil, nil
@@ -30,9 +39,6 @@ func (c *compiler) condition(text string, conjuncts ...predicate.Expr) (Conditio
 	bound, err := predicate.Bind(predicate.AllOf(conjuncts...), c.joined, c.env)
 	if err != nil {
 		return nil, err
-	}
-	if !bound.Deterministic() {
-		return nil, errors.New("a condition must have the same result each time: move that part into the source")
 	}
 	c.noteDeciding(bound.Columns())
 	return &sqlCondition{text: text, columns: bound.Columns(), filter: filter.New(bound, nil)}, nil

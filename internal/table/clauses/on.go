@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/colstats"
-	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -45,7 +44,7 @@ func (c *compiler) sidesOf(bound predicate.Expr) sides {
 func (c *compiler) splitOn() (on onParts, err error) {
 	var rest []predicate.Expr
 	for _, e := range c.withFieldEqualities(predicate.Conjuncts(c.statement.On)) {
-		bound, err := assign.BindExactly(e, c.joined, c.env)
+		bound, err := c.checkCondition(e)
 		if err != nil {
 			return on, err
 		}
@@ -143,8 +142,7 @@ func (c *compiler) comparison(e predicate.Expr) (_ comparison, ok bool) {
 		return comparison{}, false
 	}
 	_, hasArrays := colstats.ArrowType(compare.L.Type())
-	isRandom := !(&predicate.Predicate{Root: compare}).Deterministic()
-	ok = hasArrays && predicate.Comparable(compare.L.Type()) && !isRandom
+	ok = hasArrays && predicate.Comparable(compare.L.Type())
 	return comparison{op: compare.Op, written: written.L, target: compare.L, source: compare.R}, ok
 }
 

@@ -31,19 +31,23 @@ func (a *app) mergeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "merge TABLE [FILE …] --sql STATEMENT",
 		Short: "Insert, update and delete rows by a MERGE statement",
-		Long: `merge runs a MERGE statement in Spark's SQL, in one commit. TABLE is the target, and the input is the
-source. The names after INTO and USING only qualify columns. Other programs can write to the table
-meanwhile; if they change the same rows, the work is done again for these.
+		Long: `merge runs a MERGE statement in Spark's SQL, in one commit. TABLE is the target, and the input is
+the source. The names after INTO and USING only qualify columns. Other programs can write to the
+table meanwhile; if they change the same rows, the work is done again for these.
 
 The statement may have any number of WHEN MATCHED, WHEN NOT MATCHED and WHEN NOT MATCHED BY SOURCE
 clauses, in this order. It may begin with MERGE WITH SCHEMA EVOLUTION, to add columns. It can't have
 subqueries. If several rows of the input match one row of the table, merge fails, as Spark does.
 
+  MERGE INTO t USING s ON t.id = s.id
+  WHEN MATCHED AND s.op = 'D' THEN DELETE
+  WHEN MATCHED THEN UPDATE SET views = t.views + s.views
+  WHEN NOT MATCHED THEN INSERT *
+
 It counts the rows, and asks first. Scripts add --yes. The rows of the input stay in memory, within
 the limit MaxUpsertBytes: see upsert. Text gets the type of the table's column with the same name.`,
-		Example: `  deltaskip merge ./pages views.csv --yes --sql "MERGE INTO t USING s ON t.id = s.id
-    WHEN MATCHED THEN UPDATE SET views = t.views + s.views WHEN NOT MATCHED THEN INSERT *"
-  deltaskip merge ./customers changes.jsonl --sql-file apply.sql --dry-run`,
+		Example: `  deltaskip merge ./customers changes.jsonl --sql-file apply.sql --dry-run
+  deltaskip merge ./ids new.csv --sql "MERGE INTO t USING s ON t.id = s.id WHEN MATCHED THEN DELETE"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.CheckWriting(f.Writing); err != nil {
 				return err
@@ -201,6 +205,7 @@ func (m *merging) run(ctx context.Context, adjust func(*change.MergeCall)) (live
 		return live.ChangeResult{}, err
 	}
 	defer call.Release()
+	call.ZoneUnknown = m.App.Zone == ""
 	adjust(call)
 	return private.Of(m.table).Merge(ctx, call)
 }

@@ -17,16 +17,18 @@ import (
 
 // A MergeCall is one MERGE statement with its source. Package clauses decides about the rows.
 //
-//	sqlmerge.go           the call compiles the statement for the table's definition
-//	sqlmerge_work.go      in files: each file is decided by itself, and then the source rows that are left
-//	sqlmerge_memory.go    in a transaction that has its rows in memory, so that small calls share a version
-//	sqlmerge_values.go    on both routes, the new rows pass the table's gate
-//	sqlmerge_history.go   what the commit says
+//	merge.go           the call compiles the statement for the table's definition
+//	merge_work.go      in files: each file is decided by itself, and then the source rows that are left
+//	merge_memory.go    in a transaction that has its rows in memory, so that small calls share a version
+//	merge_values.go    on both routes, the new rows pass the table's gate
+//	merge_history.go   what the commit says
 type MergeCall struct {
 	// Confirm may refuse the commit of each attempt; nil means that nothing does.
 	Confirm func(Result) error
 	// DryRun checks and counts the rows, and writes nothing.
 	DryRun bool
+	// ZoneUnknown says that the table's time zone is only assumed. A statement that depends on it is then refused.
+	ZoneUnknown bool
 
 	statement *predicate.Merge
 	source    arrow.RecordBatch
@@ -70,6 +72,9 @@ func (c *MergeCall) compile(v *View, existing *schema.Table) error {
 	}
 	env := v.Txn.Env
 	env.Now = c.now
+	if c.ZoneUnknown {
+		env.Zone = nil
+	}
 	err := host.Guard(func() (err error) {
 		c.compiled, err = clauses.Compile(c.statement, existing, v.Schema, c.source, env, c.allocator())
 		return err
