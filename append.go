@@ -196,7 +196,7 @@ func (t *Table) newAppend(o AppendOptions, batches iter.Seq2[arrow.RecordBatch, 
 		AddColumns: o.AddColumns,
 		Options:    o.Files,
 		Source:     t.state.SourceForAppends(),
-		Table:      t.live.Rules,
+		Table:      t.live.Inserting,
 		Report:     t.live.Report,
 	}}
 }
@@ -216,7 +216,7 @@ func (a *blindAppend) run(ctx context.Context, c *live.Call) error {
 			return err
 		}
 		c.BeginWriting()
-		if err := a.rows.WriteFor(ctx, a.t.definition()); err != nil { // it may take hours, so Begin comes later
+		if err := a.rows.WriteFor(ctx, a.t.state.Definition()); err != nil { // it may take hours, so Begin comes later
 			return err
 		}
 	}
@@ -283,8 +283,8 @@ func (t *Table) CheckRows(batch arrow.RecordBatch) ([]*RowError, error) {
 	if err := checkBatches([]arrow.RecordBatch{batch}); err != nil {
 		return nil, err
 	}
-	d := t.definition()
-	table, err := t.live.Rules(d.Protocol, d.Metadata)
+	d := t.state.Definition()
+	table, err := t.live.Trying(d.Protocol, d.Metadata)
 	if err != nil {
 		return nil, err
 	}

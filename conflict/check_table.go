@@ -13,6 +13,7 @@ import (
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/delta/feature"
+	"github.com/deltaskip/deltaskip/internal/delta/idcolumn"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -119,7 +120,7 @@ func (t *candidate) featureConflict(w *winner, kind Kind, reason Reason, name st
 
 // Tags in commitInfo that contain the reason why a commit writes metadata, or its effect on row tracking.
 const (
-	identityOnlyTag         = "delta.identity.schemaUpdate"
+	identityOnlyTag         = idcolumn.OnlyMarksTag
 	rowTrackingPreservedTag = "delta.rowTracking.preserved"
 )
 
@@ -143,7 +144,7 @@ const (
 
 // checkMetadata accepts a winner's metadata if it requires nothing of the loser's commit. This is so if the winner only
 // moved the high-water marks of identity columns, or only enabled features under which a commit prepared without them
-// may be committed. The loser adopts the metadata that enabled features. Everything else conflicts.
+// may be committed. The loser adopts that metadata. Everything else conflicts.
 func checkMetadata(t *candidate, w *winner) error {
 	theirs := w.Metadata
 	if theirs == nil {
@@ -158,7 +159,8 @@ func checkMetadata(t *candidate, w *winner) error {
 	}
 	diffs := tableDifferences(t.metadata, theirs)
 	if w.tag(identityOnlyTag) == "true" && onlyIdentityMarks(diffs, t.metadata, theirs) {
-		return nil // as in Delta, the marks are not adopted: a transaction without metadata never writes them
+		t.metadata = theirs // or a later winner could take the marks back unnoticed
+		return nil
 	}
 	for _, d := range diffs {
 		if !adoptable(t, d, theirs) {

@@ -51,8 +51,9 @@ type Transaction struct {
 	// confirmed has the paths that the selections of a table have returned, if they have several spellings. It is nil
 	// without such a selection.
 	confirmed   map[string]bool
-	yieldsFiles bool // see [Transaction.YieldFiles]
-	noRebase    bool // see [Transaction.ForbidRebase]
+	yieldsFiles bool  // see [Transaction.YieldFiles]
+	onlyAs      int64 // see [Transaction.CommitOnlyAs]; 0 means any version
+	epoch       int64 // see [Transaction.SetEpoch]
 
 	// Txns are the batches that applications have committed up to ReadVersion, by application id. If the map is nil and
 	// Actions contain a txn, a [Committer] or [Checker] reads them from the log, and an [Engine] returns an error
@@ -130,12 +131,18 @@ func (t *Transaction) ExpectConfirmation(number int64) { t.confirmation = number
 // transactions that it gives to the program without a poll of the log. Programs don't call it.
 func (t *Transaction) DoubtVersion() { t.mayBeOld = true }
 
-// ForbidRebase lets a [Committer] commit the transaction only as the version after the one that it read. An open table
-// calls it. Programs don't call it.
-func (t *Transaction) ForbidRebase() {
-	t.noRebase = true
+// CommitOnlyAs lets a [Committer] commit the transaction only as one version. An open table calls it. Programs don't
+// call it.
+func (t *Transaction) CommitOnlyAs(version int64) {
+	t.onlyAs = version
 	t.OwnVersion = true
 }
+
+// SetEpoch notes how often an open table has lost its reserved identity values so far. Programs don't call it.
+func (t *Transaction) SetEpoch(epoch int64) { t.epoch = epoch }
+
+// Epoch returns the number of [Transaction.SetEpoch].
+func (t *Transaction) Epoch() int64 { return t.epoch }
 
 // A RowFinder returns the first row of a data file that a transaction would have read, among the rows for which wanted
 // returns true. It ignores the file's deletion vector. The add action may have no more than a path and partition

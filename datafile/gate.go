@@ -19,7 +19,7 @@ import (
 //
 //	convert   the batch's columns get the stored form (gate_convert.go)
 //	complete  the values that the rows lack become NULL or their default (gate_fill.go), or are generated
-//	          (gate_generate.go)
+//	          (gate_generate.go, gate_identity.go)
 //	check     the rules are checked on exactly what will be stored (gate_check.go, gate_constraints.go)
 
 // A RowError says why rows don't fit the table, and names the column and, if there is one, the row.

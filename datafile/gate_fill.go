@@ -6,21 +6,19 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/idcolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// These are metadata keys of fields. Source: Delta protocol, "Generated Columns", "Default Columns", "Identity
-// Columns".
+// These are metadata keys of fields. Source: Delta protocol, "Generated Columns", "Default Columns".
 const (
-	generationKey     = "delta.generationExpression"
-	defaultKey        = "CURRENT_DEFAULT"
-	identityKey       = "delta.identity.start"
-	explicitInsertKey = "delta.identity.allowExplicitInsert"
+	generationKey = "delta.generationExpression"
+	defaultKey    = "CURRENT_DEFAULT"
 )
 
 func isGenerated(f *schema.Field) bool { return f.Metadata[generationKey] != nil }
-func isIdentity(f *schema.Field) bool  { return f.Metadata[identityKey] != nil }
+func isIdentity(f *schema.Field) bool  { return idcolumn.Is(f) }
 
 // hasExpression reports whether rows that lack a field get another value than NULL.
 func hasExpression(f *schema.Field) bool { return isGenerated(f) || f.Metadata[defaultKey] != nil }
@@ -30,7 +28,7 @@ const lacksExpression = "the batch lacks the column, which is generated or has a
 // GeneratedColumns returns the names of the columns whose values are computed from those of others.
 func (t *Table) GeneratedColumns() []string { return t.names(isGenerated) }
 
-// IdentityColumns returns the names of the identity columns. This package generates no values for them.
+// IdentityColumns returns the names of the identity columns.
 func (t *Table) IdentityColumns() []string { return t.names(isIdentity) }
 
 func (t *Table) names(wanted func(*schema.Field) bool) (names []string) {
@@ -116,6 +114,10 @@ func (t *Table) complete(r *storedRows, old *oldRows, rules *rules, mem memory.A
 		switch {
 		case isGenerated(f) && rules != nil:
 			generated = append(generated, i)
+		case isIdentity(f) && rules != nil && t.identities != nil:
+			if err := t.identify(i, r, old, mem); err != nil {
+				return err
+			}
 		case !r.lacks(i) || t.moves && t.isPartition(i) && indexOf(t.files, f.Name) < 0:
 		case hasExpression(f) && rules == nil:
 			return rowError(-1, lacksExpression).inField(f.Name)
@@ -125,7 +127,7 @@ func (t *Table) complete(r *storedRows, old *oldRows, rules *rules, mem memory.A
 			}
 		case isIdentity(f) && r.len > 0:
 			return rowError(r.firstLacking(i),
-				"the batch lacks the identity column, for which only other writers generate values").inField(f.Name)
+				"the batch lacks the identity column, and the options have no Identities").inField(f.Name)
 		case !f.Nullable && r.len > 0:
 			return rowError(r.firstLacking(i), "the batch lacks the column, which is NOT NULL").inField(f.Name)
 		case r.columns[i] == nil:

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"github.com/deltaskip/deltaskip/internal/delta/idcolumn"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -70,9 +71,12 @@ func (t *Table) Finish(
 	return &conformed{array.NewRecordBatch(t.arrow, r.columns, int64(r.len)), t}, nil
 }
 
-// GeneratedAndSources returns the names of the generated columns, and of the columns from which they are computed.
+// GeneratedAndSources returns the names of the generated columns, and of the columns from which they are computed. It
+// includes [Table.AlwaysIdentityColumns].
 func (t *Table) GeneratedAndSources() []string {
-	return t.names(func(f *schema.Field) bool { return isGenerated(f) || t.rules.generatesFrom(f) })
+	return t.names(func(f *schema.Field) bool {
+		return isGenerated(f) || t.rules.generatesFrom(f) || idcolumn.IsAlways(f)
+	})
 }
 
 // generatesFrom reports whether a generated column is computed from a column, or from a field below it.

@@ -268,7 +268,7 @@ func events(t *testing.T) definition {
 		columns: "id:bigint,at:timestamp,day:date,n:int,twice:bigint,tags:array<string>", partitions: []string{"day"},
 		options: TableOptions{Zone: zone, KeepIdentity: true},
 		metadata: map[string]map[string]any{
-			"id": {identityKey: 1}, "day": {generationKey: "CAST(at AS DATE)"}, "n": {defaultKey: "7"},
+			"id": {"delta.identity.start": 1}, "day": {generationKey: "CAST(at AS DATE)"}, "n": {defaultKey: "7"},
 			"twice": {generationKey: "n * 2"}, "tags": {defaultKey: "array('new')"},
 		},
 	}

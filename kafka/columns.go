@@ -13,7 +13,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
+	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/definition"
+	"github.com/deltaskip/deltaskip/internal/run/retry"
 )
 
 // readColumns fixes the columns for which the attempt decodes messages, and checks them against the settings.
@@ -70,9 +72,12 @@ func (s *Sink) messageSchema(columns []arrow.Field) *arrow.Schema {
 
 // checkColumns returns errSchemaChanged if the open table has seen other columns than the attempt has.
 func (a *attempt) checkColumns() error {
+	columns := func(m *action.Metadata) retry.Definition {
+		return retry.Definition{Metadata: &action.Metadata{ID: m.ID, SchemaString: m.SchemaString}}
+	}
 	then := a.head.Metadata
 	now := a.table.Head().Metadata
-	if now.ID != then.ID || now.SchemaString != then.SchemaString {
+	if now != then && !columns(now).Same(columns(then)) { // a new mark of an identity column is no change
 		return errSchemaChanged
 	}
 	return nil

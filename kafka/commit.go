@@ -116,7 +116,7 @@ func (a *attempt) withDefaults(rows arrow.RecordBatch) arrow.RecordBatch {
 // draftDefaults returns a batch as long as rows, with the defaults of the columns that rows lack. The caller releases
 // the result.
 func (a *attempt) draftDefaults(rows arrow.RecordBatch) (arrow.RecordBatch, error) {
-	table, err := datafile.NewTableWith(a.head.Protocol, a.head.Metadata, datafile.TableOptions{})
+	table, err := datafile.NewTableWith(a.head.Protocol, a.head.Metadata, datafile.TableOptions{KeepIdentity: true})
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,9 @@ func (b *builder) earlierFields() []sourceField {
 	}
 	var fields []sourceField
 	for _, f := range b.columns {
-		if !b.config.isOwnColumn(f.Name) && f.Metadata.FindKey("delta.generationExpression") < 0 {
+		computed := f.Metadata.FindKey("delta.generationExpression") >= 0 ||
+			f.Metadata.FindKey("delta.identity.start") >= 0
+		if !b.config.isOwnColumn(f.Name) && !computed {
 			fields = append(fields, sourceField{Name: f.Name, Type: typeOf(f).String()})
 		}
 	}

@@ -447,6 +447,29 @@ func TestAMessageFillsAColumnThatIsAddedBeforeItsCommit(t *testing.T) {
 	expect(t, rowsOf(t, r.table), `{"id":1,"v":"b","site":"new"}`)
 }
 
+func TestTheTableGeneratesIdentities(t *testing.T) {
+	for name, tt := range map[string]struct{ keys, want []string }{
+		"append": {nil, []string{`{"id":1,"n":7,"v":"a"}`, `{"id":1,"n":8,"v":"b"}`}},
+		"upsert": {[]string{"id"}, []string{`{"id":1,"n":7,"v":"b"}`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1)
+			r.Keys = tt.keys
+			fields := columns("id bigint, n bigint, v string").Fields()
+			fields[1].Nullable = false
+			fields[1].Metadata = arrow.MetadataFrom(map[string]string{
+				"delta.identity.start": "7", "delta.identity.step": "1", "delta.identity.allowExplicitInsert": "false",
+			})
+			r.Schema = arrow.NewSchema(fields, nil)
+			r.send(`{"id":1,"v":"a"}`)
+			r.drain()
+			r.send(`{"id":1,"v":"b"}`)
+			r.drain()
+			expect(t, rowsOf(t, r.table), tt.want...)
+		})
+	}
+}
+
 // The message resets d to its default, and must not erase the new column with it.
 func TestADefaultErasesNoColumnThatIsAddedBeforeTheCommit(t *testing.T) {
 	r := newRig(t, 1)

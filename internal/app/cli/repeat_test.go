@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -76,6 +77,7 @@ func (s sandbox) whileReading(line, other string, code int, says ...string) {
 	pipe := pipeIn(s.T)
 	var rival sync.WaitGroup
 	defer rival.Wait()
+	defer os.Stdin.Close() // the command may fail before it reads
 	rival.Go(func() {
 		// The pipe can't hold the blank lines. So the write ends only after the command has begun to read.
 		_, err := pipe.WriteString(`{"id":1,"name":"x"}` + strings.Repeat("\n", 1<<20))

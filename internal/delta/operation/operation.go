@@ -68,8 +68,13 @@ func JSON(v any) string {
 // (Delta protocol, "Writer Requirements for Row Tracking").
 func PreservesRowIDs(info *action.CommitInfo, m *action.Metadata) {
 	if m.Enabled("delta.enableRowTracking") {
-		info.Set("tags", object(map[string]string{"delta.rowTracking.preserved": "true"}))
+		SetTag(info, "delta.rowTracking.preserved")
 	}
+}
+
+// SetTag gives a commit its only tag, with the value "true".
+func SetTag(info *action.CommitInfo, name string) {
+	info.Set("tags", object(map[string]string{name: "true"}))
 }
 
 func object(m map[string]string) []byte { return []byte(JSON(m)) }

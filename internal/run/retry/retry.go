@@ -13,10 +13,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
+	"github.com/deltaskip/deltaskip/schema"
 )
 
 const (
@@ -113,14 +115,36 @@ func (p Policy) Do(ctx context.Context, attempt func() error, repeatable func(er
 type Definition struct {
 	Protocol *action.Protocol
 	Metadata *action.Metadata
+	Epoch    int64 // changes when the identity values that were given to new rows are no longer reserved
 }
 
-// Same reports whether work that was done for one definition is valid for another.
+// Same reports whether work that was done for one definition is valid for another. The high-water marks of identity
+// columns don't count.
 func (d Definition) Same(other Definition) bool {
 	if d == other {
 		return true
 	}
-	a, errA := json.Marshal(d)
-	b, errB := json.Marshal(other)
+	a, errA := json.Marshal(d.withoutMarks())
+	b, errB := json.Marshal(other.withoutMarks())
 	return errA == nil && errB == nil && string(a) == string(b) // if in doubt, the work is done again
+}
+
+// withoutMarks returns what Same compares. If the table has identity columns, that lacks their high-water marks. It
+// has the metadata as a commit would spell it, because the writer of a mark may add members that were left out.
+func (d Definition) withoutMarks() any {
+	if d.Metadata == nil || !strings.Contains(d.Metadata.SchemaString, "delta.identity.") {
+		return d
+	}
+	m := *d.Metadata
+	table, err := schema.Parse(m.SchemaString, m.PartitionColumns, m.Configuration)
+	if err != nil {
+		return d
+	}
+	for _, f := range table.Fields {
+		delete(f.Metadata, "delta.identity.highWaterMark")
+	}
+	if m.SchemaString, err = schema.Format(table.Fields); err != nil {
+		return d
+	}
+	return []any{d.Protocol, action.Append(nil, &m), d.Epoch}
 }

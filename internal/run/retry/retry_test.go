@@ -71,7 +71,8 @@ func TestSleepOfNoTimeReportsTheContext(t *testing.T) {
 func TestDefinitionsAreComparedByValue(t *testing.T) {
 	with := func(value string) Definition {
 		return Definition{
-			&action.Protocol{MinReaderVersion: 1}, &action.Metadata{Configuration: map[string]string{"a": value}},
+			Protocol: &action.Protocol{MinReaderVersion: 1},
+			Metadata: &action.Metadata{Configuration: map[string]string{"a": value}},
 		}
 	}
 	if !with("1").Same(with("1")) || with("1").Same(with("2")) || with("1").Same(Definition{}) {

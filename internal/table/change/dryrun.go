@@ -93,7 +93,7 @@ func (x *execution) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := x.planFor(txn); err != nil {
+	if err := x.planFor(ctx, txn); err != nil {
 		return err
 	}
 	if err := x.bindReads(); err != nil {

@@ -41,8 +41,8 @@ func Overwrite(
 	w.rows = load.Load{
 		Batches: batches, Once: true, AddColumns: o.AddColumns, Options: o.Files,
 		Source: t.table.Source, Report: t.table.Report,
-		Table: func(p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
-			table, err := t.table.Rules(p, m)
+		Table: func(ctx context.Context, p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
+			table, err := t.table.Inserting(ctx, p, m)
 			if err != nil || w.where == nil {
 				return table, err
 			}

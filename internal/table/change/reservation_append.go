@@ -92,7 +92,8 @@ func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
 }
 
 func (f *footprint) addAppended(batch arrow.RecordBatch) error {
-	table, err := f.view.forInserts()
+	d := f.view.definition
+	table, err := f.view.table.Rules(d.Protocol, d.Metadata) // rows that need identity values stay unknown
 	if err != nil {
 		return err
 	}

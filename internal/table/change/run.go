@@ -37,6 +37,7 @@ func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
 	}
 	if w.trial != nil {
 		x.once = true // its caller sums up the parts
+		x.dry = true
 		return x.run(ctx, x.try)
 	}
 	reply := t.beginAnswer()
@@ -73,6 +74,7 @@ type execution struct {
 	searching time.Duration // the time that searching files took
 	small     bool          // doing the work twice costs less than a round trip
 	once      bool          // the work can't be done again after an error, so it must begin on the newest version
+	dry       bool          // it is a dry run
 
 	first *conflict.Transaction // the newest version when the call began; nil unless once is set, and in a sandbox
 }
@@ -297,7 +299,7 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 	}
 	for err == nil {
 		if x.view == nil || !x.definition.Same(live.DefinitionOf(txn)) {
-			if err := x.planFor(txn); err != nil {
+			if err := x.planFor(ctx, txn); err != nil {
 				return nil, err
 			}
 		}
@@ -353,7 +355,7 @@ func (x *execution) poll(ctx context.Context) error {
 }
 
 // planFor plans the work for a definition of the table. What was written for another one is of no use.
-func (x *execution) planFor(txn *conflict.Transaction) error {
+func (x *execution) planFor(ctx context.Context, txn *conflict.Transaction) error {
 	x.discardAll()
 	x.placing = false
 	x.definition, x.view = live.DefinitionOf(txn), nil
@@ -361,6 +363,7 @@ func (x *execution) planFor(txn *conflict.Transaction) error {
 	if err != nil {
 		return err
 	}
+	v.insertRules = x.insertRules(ctx)
 	if x.work, err = x.plan(v); err != nil {
 		return err
 	}

@@ -154,7 +154,9 @@ func (tx *Tx) close() {
 }
 
 // needsFiles reports whether an operation has to be done in the sandbox.
-func needsFiles(err error) bool { return errors.Is(err, errNeedsFiles) }
+func needsFiles(err error) bool {
+	return errors.Is(err, errNeedsFiles) || errors.Is(err, live.ErrNotReserved)
+}
 
 // setRows sets the counts of the rows that a caller has changed.
 func setRows(r *Result, counts Result) {

@@ -39,7 +39,7 @@ func (m *member) findInherited(given arrow.RecordBatch) error {
 		}
 	}
 	keepsValues := len(m.kept) > 0 || m.o.Partial && len(m.computed) > 0
-	m.keepsGenerated = keepsValues && len(files.GeneratedColumns()) > 0
+	m.keepsGenerated = keepsValues && len(files.GeneratedColumns()) > 0 || len(files.AlwaysIdentityColumns()) > 0
 	for _, name := range files.IdentityColumns() {
 		if err := m.inheritIdentity(given, name); err != nil {
 			return err

@@ -118,19 +118,16 @@ func TestUpsertKeepsIdentitiesAndComputesGeneratedColumns(t *testing.T) {
 		upsert(false, `[{"id":1,"x":1,"y":1}]`, "id", "x", "y"),
 		upsert(false, `[{"id":2,"x":2},{"id":3,"n":31}]`, "id", "n", "x"),
 		upsert(true, `[{"id":2,"y":5}]`, "id", "y"),
+		upsert(false, `[{"id":3},{"id":4}]`, "id"),
 	); err != nil {
 		t.Fatal(err)
 	}
-	for reason, err := range map[string]error{
-		"identity":  upsert(false, `[{"id":3},{"id":4}]`, "id"),
-		"generated": upsert(true, `[{"id":1,"z":2},{"id":2,"z":0}]`, "id", "z"),
-	} {
-		bad, ok := errors.AsType[*deltaskip.RowError](err)
-		if !ok || bad.Row != 1 || !strings.Contains(bad.Reason, reason) {
-			t.Errorf("%s: %v", reason, err)
-		}
+	err := upsert(true, `[{"id":1,"z":2},{"id":2,"z":0}]`, "id", "z")
+	bad, ok := errors.AsType[*deltaskip.RowError](err)
+	if !ok || bad.Row != 1 || !strings.Contains(bad.Reason, "generated") {
+		t.Errorf("a wrong generated value: %v", err)
 	}
-	checkRows(t, table, "1 10 1 1 2", "2 20 2 5 7", "3 31 (null) (null) (null)")
+	checkRows(t, table, "1 10 1 1 2", "2 20 2 5 7", "3 31 (null) (null) (null)", "4 1 (null) (null) (null)")
 }
 
 func TestPartialUpsertGivesDefaultsOnlyToNewRows(t *testing.T) {

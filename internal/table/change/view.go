@@ -31,6 +31,7 @@ type View struct {
 	// forInserts and forUpdates check rows against the table's rules. They are made on first use, because rows can be
 	// deleted from a table whose rules can't be evaluated here.
 	forInserts, forUpdates func() (*datafile.Table, error)
+	insertRules            insertRules // of forInserts
 
 	mu       sync.Mutex
 	compiled []*compiledRead
@@ -40,7 +41,7 @@ type View struct {
 func newView(t Target, txn *conflict.Transaction) (*View, error) {
 	v := &View{
 		Txn: txn, Source: t.table.Source, Zone: t.table.Zone,
-		table: t.table, sandbox: t.sandbox, proofs: t.proofs,
+		table: t.table, sandbox: t.sandbox, proofs: t.proofs, insertRules: t.table.InsertingReserved,
 	}
 	return v, v.define(live.DefinitionOf(txn))
 }
@@ -57,7 +58,7 @@ func (v *View) define(d retry.Definition) error {
 	}
 	v.Schema, v.Files = stored.Schema, stored.Files
 	updated := datafile.TableOptions{Zone: v.Txn.Env.Zone, ClusterBy: t.ClusterBy(), KeepIdentity: true}
-	v.forInserts = sync.OnceValues(func() (*datafile.Table, error) { return t.Rules(p, m) })
+	v.forInserts = sync.OnceValues(func() (*datafile.Table, error) { return v.insertRules(p, m) })
 	v.forUpdates = sync.OnceValues(func() (*datafile.Table, error) { return datafile.NewTableWith(p, m, updated) })
 	return nil
 }
@@ -67,7 +68,7 @@ func (v *View) at(txn *conflict.Transaction) *View {
 	return &View{
 		Txn: txn, Schema: v.Schema, Files: v.Files, Source: v.Source, Zone: v.Zone,
 		table: v.table, sandbox: v.sandbox, proofs: v.proofs, definition: v.definition,
-		forInserts: v.forInserts, forUpdates: v.forUpdates,
+		forInserts: v.forInserts, forUpdates: v.forUpdates, insertRules: v.insertRules,
 	}
 }
 

@@ -30,7 +30,7 @@ func VersionOf(txn *conflict.Transaction) Version {
 
 // DefinitionOf returns the definition that a transaction reads.
 func DefinitionOf(txn *conflict.Transaction) retry.Definition {
-	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata}
+	return retry.Definition{Protocol: txn.Protocol, Metadata: txn.Metadata, Epoch: txn.Epoch()}
 }
 
 // Known returns the newest version that is known, without a request.
@@ -46,11 +46,12 @@ func (s *State) Env() predicate.Env { return predicate.Env{Zone: s.o.Zone, Now: 
 func (s *State) Begin(ctx context.Context) (*conflict.Transaction, error) {
 	txn, err := s.group.Begin(ctx)
 	if err == nil {
-		err = s.checkRequired(txn.ReadVersion)
+		err = s.required.Load().check(txn.ReadVersion)
 	}
 	if err != nil {
 		return nil, err
 	}
+	txn.SetEpoch(s.identities.observe(txn.ReadVersion, txn.Metadata))
 	return txn, nil
 }
 

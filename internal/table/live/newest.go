@@ -7,7 +7,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 )
 
-// A VersionError says that the table isn't at the version that [State.RequireVersion] names. Nothing was committed.
+// A VersionError says that the table isn't at the version that [State.RequireVersion] names. No rows were committed.
 // It is no conflict, because no new attempt can succeed.
 type VersionError struct {
 	Required int64
@@ -21,35 +21,51 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("the table has changed since version %d: it has version %d", e.Required, e.Found)
 }
 
-// RequireVersion lets the next commit succeed only directly after a version. Until then, calls that find the table at
-// another version fail with a [*VersionError]. It is for programs that make one call at a time.
+// A requirement is a version, and the commits after it that only prepare the change.
+type requirement struct{ version, prepared int64 }
+
+// A purpose says what a commit is for.
+type purpose bool
+
+const (
+	changes  purpose = false
+	prepares purpose = true
+)
+
+// RequireVersion lets the next change succeed only if no other writer has committed since a version. Until then, calls
+// that find a newer one fail with a [*VersionError]. It is for programs that make one call at a time.
 func (s *State) RequireVersion(version int64) error {
-	s.required.Store(&version)
-	return s.checkRequired(s.Head().Version)
+	s.required.Store(&requirement{version: version})
+	if found := s.Head().Version; found != version {
+		return &VersionError{Required: version, Found: found}
+	}
+	return nil
 }
 
-// checkRequired returns an error if another version than the one that was found is required.
-func (s *State) checkRequired(found int64) error {
-	if required := s.required.Load(); required != nil && *required != found {
-		return &VersionError{Required: *required, Found: found}
+// check returns an error if a version is by another writer. r may be nil.
+func (r *requirement) check(found int64) error {
+	if r != nil && found > r.version+r.prepared {
+		return &VersionError{Required: r.version, Found: found}
 	}
 	return nil
 }
 
 // commitRequired makes a commit keep the promise of [State.RequireVersion].
-func (s *State) commitRequired(txn *conflict.Transaction, commit func() error) error {
-	if s.required.Load() == nil {
+func (s *State) commitRequired(txn *conflict.Transaction, why purpose, commit func() error) error {
+	r := s.required.Load()
+	if r == nil {
 		return commit()
 	}
-	if err := s.checkRequired(txn.ReadVersion); err != nil {
-		return err
-	}
-	txn.ForbidRebase()
+	txn.CommitOnlyAs(r.version + r.prepared + 1)
 	err := commit()
-	if lost, ok := errors.AsType[*conflict.Conflict](err); ok && lost.Winner.Version > txn.ReadVersion {
-		return s.checkRequired(lost.Winner.Version)
+	if lost, ok := errors.AsType[*conflict.Conflict](err); ok && r.check(lost.Winner.Version) != nil {
+		return r.check(lost.Winner.Version)
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case why == prepares:
+		s.required.Store(&requirement{version: r.version, prepared: r.prepared + 1})
+	default:
 		s.required.Store(nil)
 	}
 	return err

@@ -107,7 +107,7 @@ type rules struct {
 	clusterBy  [][]string
 }
 
-// Rules returns what writing new rows needs.
+// Rules returns what writing new rows needs, except for identity values: see [Table.Inserting].
 func (s *State) Rules(p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
 	definition := retry.Definition{Protocol: p, Metadata: m}
 	clusterBy := s.table.ClusterBy()
@@ -115,7 +115,8 @@ func (s *State) Rules(p *action.Protocol, m *action.Metadata) (*datafile.Table, 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.table == nil || !r.definition.Same(definition) || !reflect.DeepEqual(r.clusterBy, clusterBy) {
-		table, err := datafile.NewTableWith(p, m, datafile.TableOptions{Zone: s.o.Zone, ClusterBy: clusterBy})
+		o := datafile.TableOptions{Zone: s.o.Zone, ClusterBy: clusterBy, Identities: noIdentities}
+		table, err := datafile.NewTableWith(p, m, o)
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/deltalog"
@@ -44,14 +46,15 @@ type State struct {
 	Readers *Readers
 	Lookups lookup.Queue // used by package scan
 
-	untested atomic.Pointer[error] // why the store hasn't passed the test of writes; nil if it has
-	required atomic.Pointer[int64] // see [State.RequireVersion]; nil if any version will do
+	untested atomic.Pointer[error]       // why the store hasn't passed the test of writes; nil if it has
+	required atomic.Pointer[requirement] // see [State.RequireVersion]; nil if any version will do
 
 	memory       *budget.Table
 	files        *fileindex.Index
 	warnedOfScan atomic.Bool
 	rows         rowCache
 	rules        rules
+	identities   identityPools
 	polls        gather.Reads[struct{}, struct{}] // of the log
 
 	reporter   reporter
@@ -73,6 +76,7 @@ func New(ctx context.Context, log *deltalog.Log, line *claims.Line, o Options) *
 	s.rows.cache = filecache.New(s.memory.Rows)
 	s.rows.cache.Outgrown = s.outgrown
 	s.polls.Read = s.poll
+	s.identities.reserving = semaphore.NewWeighted(1)
 	s.rows.store = s.rows.cache.Store(log.Guarded())
 
 	s.table = NewTable(s, s.source(s.rows.store), o.Commit.PartitionZone, s.Report)
@@ -191,12 +195,20 @@ func (s *State) Validate(ctx context.Context, txn *conflict.Transaction) error {
 
 // Commit implements [Versions].
 func (s *State) Commit(ctx context.Context, txn *conflict.Transaction) (conflict.Committed, error) {
+	txn, err := keepingMarks(txn)
+	if err != nil {
+		return conflict.Committed{}, err
+	}
+	return s.commit(ctx, txn, changes)
+}
+
+func (s *State) commit(ctx context.Context, txn *conflict.Transaction, why purpose) (conflict.Committed, error) {
 	if err := s.testStore(ctx); err != nil {
 		return conflict.Committed{}, err
 	}
 	var committed conflict.Committed
 	s.Pending.Begin(txn)
-	err := s.commitRequired(txn, func() (err error) {
+	err := s.commitRequired(txn, why, func() (err error) {
 		committed, err = s.group.Commit(ctx, txn)
 		return err
 	})
@@ -256,6 +268,7 @@ func (s *State) Now() time.Time {
 
 // moved moves the caches on by a commit. See [conflict.CommitOptions].Moved.
 func (s *State) moved(c *deltalog.Commit) {
+	s.identities.moved(c)
 	s.files.Apply(c)
 	s.rows.cache.Moved(c)
 	if s.o.Commit.Moved != nil {

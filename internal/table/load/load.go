@@ -30,7 +30,7 @@ type Load struct {
 	Options    datafile.Options
 	Source     rows.Source // its Table gets the files
 	// Table returns the rules for rows under a definition.
-	Table  func(*action.Protocol, *action.Metadata) (*datafile.Table, error)
+	Table  func(context.Context, *action.Protocol, *action.Metadata) (*datafile.Table, error)
 	Report func(error) // is told if files can't be deleted
 
 	Files         // the result of WriteFor
@@ -131,7 +131,7 @@ func (l *Load) write(ctx context.Context, f *Files, batches iter.Seq2[arrow.Reco
 		return err
 	}
 	beginFiles := func() error {
-		table, err := l.Table(f.Grown.Protocol, f.Grown.Metadata)
+		table, err := l.Table(ctx, f.Grown.Protocol, f.Grown.Metadata)
 		if err == nil {
 			w = table.NewWriter(ctx, l.Source.Table, l.Options)
 		}
@@ -220,7 +220,7 @@ func (l *Load) readBack(ctx context.Context) iter.Seq2[arrow.RecordBatch, error]
 		}
 		o := datafile.ReadOptions{Allocator: l.Options.Allocator, Columns: []string{}}
 		for _, f := range table.ArrowSchema().Fields() {
-			if has(l.columns, f.Name) {
+			if has(l.columns, f.Name) && !has(table.AlwaysIdentityColumns(), f.Name) { // the batches had only NULL
 				o.Columns = append(o.Columns, f.Name)
 			}
 		}

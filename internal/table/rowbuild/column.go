@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/internal/delta/idcolumn"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -73,7 +74,7 @@ func newRoot(fields []*schema.Field) *Column {
 }
 
 func newColumn(f *schema.Field, inList bool) *Column {
-	c := &Column{Field: arrowField(f), MaxLength: f.MaxLength(), Required: !f.Nullable}
+	c := &Column{Field: arrowField(f), MaxLength: f.MaxLength(), Required: !f.Nullable && !idcolumn.Is(f)}
 	c.setType(f.Type)
 	n := f.Type.Nested
 	switch f.Type.Kind {

@@ -15,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/definition"
 	"github.com/deltaskip/deltaskip/deltalog"
 	"github.com/deltaskip/deltaskip/internal/app/cli/base"
+	"github.com/deltaskip/deltaskip/internal/delta/idcolumn"
 	"github.com/deltaskip/deltaskip/internal/delta/nesting"
 	"github.com/deltaskip/deltaskip/internal/store/localpath"
 	"github.com/deltaskip/deltaskip/internal/store/refusal"
@@ -125,7 +126,7 @@ func (l *load) checkPlanned(columns *arrow.Schema, check func(*datafile.Table, *
 	}
 	l.planned = p
 	zone, _ := l.Location() // the flag has been checked
-	rules, err := datafile.NewTableWith(p, m, datafile.TableOptions{Zone: zone})
+	rules, err := datafile.NewTableWith(p, m, datafile.TableOptions{Zone: zone, Identities: idcolumn.Trial})
 	if err != nil {
 		return base.Explain(l.name, err)
 	}
