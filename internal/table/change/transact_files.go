@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/bits"
 	"slices"
 
 	"github.com/deltaskip/deltaskip/action"
@@ -103,28 +102,21 @@ func (s *Sandbox) changesOfNewFiles(actions []action.Action) (changes []action.A
 	return changes
 }
 
-// Files are combined once combinedFiles of them are in one tier, so a row is copied once for each tier.
-const (
-	tierBits      = 4
-	combinedFiles = 1 << tierBits
-)
-
-// A tier has the files of a partition whose numbers of rows differ by less than a factor of combinedFiles.
-type tier struct {
-	partition string
-	magnitude int
-}
+// combinedFiles sets two bounds. Files are combined once that saves as many as combining this number would, in all
+// partitions together. And a file is only combined with others that add this fraction to its rows, so that large files
+// are seldom copied.
+const combinedFiles = 16
 
 // combineSmallFiles combines small new files that this change, or the reads before it, had to search. It gets the files
 // of the change, and returns those to search instead. No row changes. So the change data of earlier changes stays
 // right: the files from which it is read stay in the store until the transaction ends.
 func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File, error) {
 	combinedBytes := min(cmp.Or(x.o.Files.FileBytes, filecache.MaxHeld), filecache.MaxHeld)
-	full := x.sandbox.takeFullTiers(combinedBytes / combinedFiles)
-	if len(full) == 0 {
+	groups := x.sandbox.takeSmallFiles(combinedBytes / combinedFiles)
+	if len(groups) == 0 {
 		return files, nil
 	}
-	err := eachFile(ctx, maxOpenFiles, full, func(ctx context.Context, small []File) error {
+	err := eachFile(ctx, maxOpenFiles, groups, func(ctx context.Context, small []File) error {
 		adds, err := x.copyTogether(ctx, small)
 		if err == nil {
 			err = x.sandbox.replaceFiles(small, adds)
@@ -140,28 +132,46 @@ func (x *execution) combineSmallFiles(ctx context.Context, files []File) ([]File
 	return x.begin(ctx)
 }
 
-// takeFullTiers returns the tiers that are worth combining, among the files that were searched since its last call.
+// takeSmallFiles returns the groups that are worth combining, among the files that were searched since its last call.
 // It leaves out files with copies of the version's rows, which change data must tell from new rows.
-func (s *Sandbox) takeFullTiers(maxBytes int64) (full [][]File) {
+func (s *Sandbox) takeSmallFiles(maxBytes int64) (groups [][]File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	tiers := map[tier][]File{}
+	byPartition := map[string][]File{}
 	for _, path := range slices.Sorted(maps.Keys(s.searched)) {
 		f := File{Add: s.added[path]}
-		if f.Add == nil || !s.hasNewRows[path] || f.Size > maxBytes {
-			continue
+		if f.Add != nil && s.hasNewRows[path] && f.Size <= maxBytes {
+			key := live.PartitionKey(f.PartitionValues)
+			byPartition[key] = append(byPartition[key], f)
 		}
-		magnitude := bits.Len64(uint64(writtenRows(f))) / tierBits
-		t := tier{partition: live.PartitionKey(f.PartitionValues), magnitude: magnitude}
-		tiers[t] = append(tiers[t], f)
 	}
 	clear(s.searched)
-	for _, small := range tiers {
-		if len(small) >= combinedFiles {
-			full = append(full, small)
+	saved := 0
+	for _, files := range byPartition {
+		if small := withoutLargeFiles(files); len(small) > 1 {
+			groups = append(groups, small)
+			saved += len(small) - 1
 		}
 	}
-	return full
+	if saved < combinedFiles-1 {
+		return nil
+	}
+	return groups
+}
+
+// withoutLargeFiles drops the largest file, as long as the others would add too little to it.
+func withoutLargeFiles(files []File) []File {
+	slices.SortStableFunc(files, func(a, b File) int { return cmp.Compare(writtenRows(a), writtenRows(b)) })
+	var smaller int64 // rows
+	kept := 0
+	for i, f := range files {
+		rows := writtenRows(f)
+		if rows <= smaller*combinedFiles {
+			kept = i + 1
+		}
+		smaller += rows
+	}
+	return files[:kept]
 }
 
 // copyTogether writes the live rows of some files of one partition again.

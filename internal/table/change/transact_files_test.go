@@ -108,6 +108,8 @@ func TestCombinedFilesHaveOnlyTheColumnsOfTheTable(t *testing.T) {
 func TestUpsertsOfATransactionSearchFewOfItsFiles(t *testing.T) {
 	const calls = 300
 	farApart := func(i int64) []row { return []row{{i, 0, 0}, {i + calls, 0, 0}} }
+	const partitions = 30
+	inTurns := func(i int64) []row { return []row{{i, i % partitions, 0}, {i + calls, i % partitions, 0}} }
 	for _, c := range []struct {
 		name       string
 		partitions []string
@@ -118,6 +120,7 @@ func TestUpsertsOfATransactionSearchFewOfItsFiles(t *testing.T) {
 		{"ascending keys", nil, []string{"id"}, func(i int64) []row { return []row{{i, 0, 0}} }, 0},
 		{"a partition each", []string{"k"}, []string{"k", "id"}, func(i int64) []row { return []row{{0, i, 0}} }, 0},
 		{"overlapping keys", nil, []string{"id"}, farApart, 20},
+		{"overlapping keys in many partitions", []string{"k"}, []string{"id"}, inTurns, partitions + 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := with(ways["vectors"])
