@@ -21,7 +21,8 @@ func TestCommandsGenerateIdentities(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, write := range []string{"append", "upsert --key name", "overwrite"} {
+	const merge = "merge --sql 'MERGE INTO t USING s ON t.name = s.name WHEN NOT MATCHED THEN INSERT *'"
+	for _, write := range []string{"append", "upsert --key name", "overwrite", merge} {
 		s.run(write+" t b.jsonl --dry-run", exitDone)
 		s.run(write+" t own.csv --dry-run", exitError, "GENERATED ALWAYS")
 	}

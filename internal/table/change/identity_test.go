@@ -114,6 +114,13 @@ var insertRoutes = map[string]insertRoute{
 		where := fmt.Sprintf("k IN (%s, %s)", k.ValueStr(0), k.ValueStr(k.Len()-1))
 		return errorOf(table.Overwrite(ctx, deltaskip.OverwriteOptions{Where: where}, streamThen(rows, func() {})))
 	},
+	"merge": func(ctx context.Context, table *deltaskip.Table, rows arrow.RecordBatch) error {
+		sql := "MERGE INTO t USING s ON t.k = s.k WHEN NOT MATCHED THEN INSERT "
+		if rows.Schema().HasField("id") {
+			return errorOf(table.Merge(ctx, sql+"(id, k) VALUES (s.id, s.k)", rows))
+		}
+		return errorOf(table.Merge(ctx, sql+"(k) VALUES (s.k)", rows))
+	},
 	"append in a transaction": insertInTransaction(deltaskip.ChangeOptions{}, false),
 	"upsert in a transaction": insertInTransaction(deltaskip.ChangeOptions{}, true),
 	"append in a sandbox":     insertInTransaction(inFiles, false),

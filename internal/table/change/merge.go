@@ -122,6 +122,7 @@ func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
 		o.Actions = nil
 	}
 	x := newExecution(t, o)
+	x.dry = c.DryRun
 	x.small = c.source.NumRows() <= maxCallRows
 	var w *mergeWork
 	x.plan = func(v *View) (Work, error) {
