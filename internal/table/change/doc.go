@@ -21,9 +21,11 @@
 //	upsert.go       upsertAll         the group becomes one execution; its first attempt makes the Work, by planFor
 //	upsert_work.go  upsert.prepare    rows pass the table's rules, and keys are collected (member.go); again if the
 //	                                  table's definition changes
+//	                member.translate  the options become clauses, which alone decide from here on (upsert_clauses.go)
 //	run.go          attempt           one attempt: begin, search, write, commit
 //	                upsert.find       the old rows with the keys (upsert_find.go, package internal/data/keys)
-//	                upsert.checkLoss  they must lose no value that the batch says nothing about (upsert_missing.go)
+//	                upsert.inRounds   the clauses decide the first step of every key, then the second (upsert_rounds.go)
+//	                upsert.checkLoss  a row must lose no value that the batch says nothing about (upsert_missing.go)
 //	                upsert.refuse     a group goes on without the calls that would lose one (upsert_refuse.go)
 //	                upsert.settle     the new rows that are left (upsert_play.go)
 //	                finishDrafts      they inherit values of the old rows, if asked to (upsert_inherit.go)

@@ -78,17 +78,13 @@ func (r *request) writePrint(v *View) *footprint {
 func (f *footprint) addWrites(r *request) error {
 	u := &upsert{view: f.view, mem: overlay.Memory}
 	defer u.release()
-	one, err := u.admitAlone(r)
-	if err != nil {
-		return err
-	}
-	chosen, err := overlay.ByKeys(u.keyColumns, one.keys)
+	chosen, err := u.admitAlone(r)
 	if err != nil {
 		return err
 	}
 	f.removes.Add(chosen)
-	if one.stored != nil {
-		f.changed, err = overlay.Copy(one.stored)
+	if u.rows != nil {
+		f.changed, err = overlay.Copy(u.rows)
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/table/clauses"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -23,20 +24,26 @@ type member struct {
 	upsert  *upsert
 	refused error // why the request takes no part; nil if it does
 
-	deleted *array.Boolean // the column Deleted; nil if there is none
+	// These stand for the options (upsert_clauses.go).
+	matched       clauses.List
+	notMatched    clauses.List
+	compared      []int    // the columns of the target that conditions read
+	deleted       []uint64 // the rows of the batch that delete; nil if none can
+	mayIgnoreRows bool     // even a row that is new may not be written
 
 	// These order the rows of a key (member_order.go).
 	order        arrow.Array       // the column OrderBy; nil if there is none
 	withoutOrder datacolumn.RowSet // the rows that lack it
 	compareText  func(a, b string) (int, error)
 	orderType    schema.Type
-	orderField   string // the table's name for it, if KeepNewer is set
-	unordered    error  // about the first two values that have no order; upsert.mu guards it
+	orderColumn  fieldPath // nil unless it is compared with the table's column
+	unordered    error     // about the first two rows of the batch that have no order
 
 	keys     []arrow.Array     // the key columns of the batch, converted
 	keyOf    []int32           // the number of the key in each row of the batch, or keys.None
 	counting []int32           // the rows that take effect, in the order in which they do
 	stored   arrow.RecordBatch // those of them that delete nothing, in their stored form; nil if there are none
+	storedAt []int32           // by row of the batch: its position in stored, if it has one
 
 	// These say how drafts become rows (upsert_inherit.go).
 	kept           []gap    // the columns and fields in which rows keep the value of the row that they replace
@@ -52,17 +59,14 @@ type member struct {
 	// These say which values of replaced rows the upsert must not erase (upsert_missing.go).
 	guards     []guard
 	superseded []supersededRow
-	opaque     []string // the columns whose types Arrow lacks, quoted
-	lastDelete []int32  // by row: the newest row of the batch that deletes the same key, or noRow
+	opaque     []string        // the columns whose types Arrow lacks, quoted
+	lastDelete map[int32]int32 // by key, if it has several rows: the newest one that deletes
 }
 
 // admit checks the request, adds its keys to those of the upsert, and converts its rows.
 func (m *member) admit() error {
-	if m.kind == deleteKeys && m.upsert.view.appendOnly() {
+	if m.onlyKeys && m.upsert.view.appendOnly() {
 		return ErrAppendOnly
-	}
-	if err := errors.Join(m.findDeleted(), m.findOrder()); err != nil {
-		return err
 	}
 	values, err := m.keyValues(m.batch)
 	if err != nil {
@@ -72,15 +76,13 @@ func (m *member) admit() error {
 	m.keyOf = m.upsert.keys.Add(values)
 	given := m.withoutInstructions(m.upsert.view.Schema)
 	defer given.Release()
-	m.findMissing(given)
-	if err := cmp.Or(m.findInherited(given), m.findOtherKeys()); err != nil {
+	if err := m.translate(given); err != nil {
 		return err
 	}
-	if err := m.checkRepeatedKeys(); err != nil {
+	if err := m.findOtherKeys(); err != nil {
 		return err
 	}
-	m.findLastDeletes()
-	if err := cmp.Or(m.chooseRows(), m.unordered); err != nil {
+	if err := m.chooseRows(); err != nil {
 		return err
 	}
 	return m.conform(given)
@@ -124,10 +126,15 @@ func (m *member) findDeleted() error {
 	if err != nil {
 		return err
 	}
-	var ok bool
-	if m.deleted, ok = a.(*array.Boolean); !ok {
+	marks, ok := a.(*array.Boolean)
+	if !ok {
 		return fmt.Errorf("column %s says which rows are deleted, and has to be boolean, not %s",
 			m.o.Deleted, a.DataType())
+	}
+	m.lastDelete = map[int32]int32{}
+	m.deleted = bitset.New(marks.Len())
+	for row := range marks.Len() {
+		bitset.SetIf(m.deleted, row, marks.IsValid(row) && marks.Value(row))
 	}
 	return nil
 }
@@ -155,7 +162,7 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 		if err != nil {
 			return nil, err
 		}
-		if row := datacolumn.Missing(given).Next(0); row >= 0 && m.kind == upsertRows && hasExpression(c.Field) {
+		if row := datacolumn.Missing(given).Next(0); row >= 0 && !m.onlyKeys && hasExpression(c.Field) {
 			return nil, m.keyError(int(row), "the row lacks the key column "+c.String()+": give it a value")
 		}
 		stored, misfit := m.storedForm(c, given)
@@ -167,7 +174,7 @@ func (m *member) keyValues(batch arrow.RecordBatch) (values []arrow.Array, err e
 			return nil, fmt.Errorf("key column %s: %w", c, err)
 		}
 		m.upsert.own(converted)
-		if misfit != nil && m.kind != deleteKeys { // for a delete, a key that can't be stored just equals no row
+		if misfit != nil && !m.onlyKeys { // for a delete, a key that can't be stored just equals no row
 			return nil, misfit
 		}
 		values = append(values, converted)
@@ -181,88 +188,8 @@ func hasExpression(f *schema.Field) bool {
 	return f.Metadata["delta.generationExpression"] != nil || f.Metadata["CURRENT_DEFAULT"] != nil
 }
 
-// chooseRows decides between rows of the batch that have the same key.
-func (m *member) chooseRows() error {
-	m.counting = make([]int32, m.batch.NumRows())
-	for row := range m.counting {
-		m.counting[row] = int32(row)
-	}
-	if m.kind == existingRows {
-		return nil
-	}
-	latest := m.upsert.borrowRowsByKey()
-	defer latest.clear(m.keyOf)
-	repeats := false
-	for row, key := range m.keyOf {
-		if key == keys.None && !m.o.InsertNullKeys {
-			return m.keyError(row, "a NULL equals no row of the table, so the row would be inserted each time: "+
-				"leave it out, or set InsertNullKeys")
-		}
-		if key == keys.None {
-			continue
-		}
-		before := latest[key]
-		repeated := before != noRow
-		repeats = repeats || repeated
-		switch {
-		case repeated && m.kind == deleteKeys:
-		case repeated && m.order == nil:
-			return m.keyError(row, fmt.Sprintf(
-				"row %d has the same key: leave one of them out, or say by OrderBy which one counts", before))
-		case !repeated || !m.isNewer(m.order, int(before), row):
-			latest[key] = int32(row)
-		}
-	}
-	switch {
-	case !repeats:
-	case len(m.kept) > 0: // a row may inherit from the row that it supersedes, so all rows count
-		m.sortCounting()
-	default:
-		m.dropSuperseded(latest)
-	}
-	return nil
-}
-
-// dropSuperseded leaves the newest row of each key. It notes the other rows that may have a value which that row lacks.
-func (m *member) dropSuperseded(latest rowsByKey) {
-	m.counting = slices.DeleteFunc(m.counting, func(row int32) bool {
-		key := m.keyOf[row]
-		if key == keys.None || latest[key] == row {
-			return false
-		}
-		if m.isUneven(latest[key]) && m.followsDeletes(row) {
-			m.superseded = append(m.superseded, supersededRow{row: int(row), by: int(latest[key])})
-		}
-		return true
-	})
-}
-
-// rowsByKey has a row of one member's batch for each key of an upsert, or noRow.
-type rowsByKey []int32
-
-// borrowRowsByKey returns a list without rows, which the caller clears afterwards. All members use the same memory, so
-// the work of each depends only on its own rows.
-func (u *upsert) borrowRowsByKey() rowsByKey {
-	u.spare = slices.Grow(u.spare, u.keys.Len()-len(u.spare))
-	for len(u.spare) < u.keys.Len() {
-		u.spare = append(u.spare, noRow)
-	}
-	return u.spare
-}
-
-// clear removes the rows of some keys.
-func (r rowsByKey) clear(keyOf []int32) {
-	for _, key := range keyOf {
-		if key != keys.None {
-			r[key] = noRow
-		}
-	}
-}
-
 // deletes reports whether a row of the batch deletes the rows with its key.
-func (m *member) deletes(row int) bool {
-	return m.kind == deleteKeys || m.deleted != nil && m.deleted.IsValid(row) && m.deleted.Value(row)
-}
+func (m *member) deletes(row int) bool { return bitset.Has(m.deleted, row) }
 
 func (m *member) keyError(row int, reason string) error {
 	var key []string
@@ -282,12 +209,11 @@ func (m *member) keyError(row int, reason string) error {
 
 // conform checks the rows that may be written against the table's rules. Other rows need no more than their keys.
 func (m *member) conform(given arrow.RecordBatch) error {
-	if m.kind == deleteKeys {
-		return nil
-	}
 	written := make([]int, 0, len(m.counting))
+	m.storedAt = make([]int32, len(m.keyOf))
 	for _, row := range m.counting {
 		if !m.deletes(int(row)) {
+			m.storedAt[row] = int32(len(written))
 			written = append(written, int(row))
 		}
 	}
@@ -305,8 +231,7 @@ func (m *member) conform(given arrow.RecordBatch) error {
 	defer chosen.Release()
 	if !m.hasDrafts() {
 		m.stored, err = table.Conform(chosen, m.upsert.mem)
-		// With these options, the table's rows decide which rows are written. Only those have to pass.
-		m.unchecked = err != nil && (m.o.InsertOnly || m.o.UpdateOnly || m.o.KeepNewer)
+		m.unchecked = err != nil && m.mayIgnoreRows // only the rows that are written have to pass
 	}
 	if m.keepsGenerated {
 		m.generating = table.GeneratedAndSources()
@@ -318,7 +243,7 @@ func (m *member) conform(given arrow.RecordBatch) error {
 		return inRows(err, written)
 	}
 	m.upsert.own(m.stored)
-	return m.checkSuperseded(table, given, written)
+	return m.checkSuperseded(table, given)
 }
 
 // inRows lets an error about a row that was taken from a batch name its position in that batch.

@@ -2,7 +2,6 @@ package change
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,14 +10,13 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
-	"github.com/deltaskip/deltaskip/internal/kernel/radix"
 	"github.com/deltaskip/deltaskip/internal/table/rowbuild"
 	"github.com/deltaskip/deltaskip/internal/value/cell"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// findOrder reads the column OrderBy.
-func (m *member) findOrder() (err error) {
+// findOrder reads the column OrderBy. asStored says that it is compared with the table's column of that name.
+func (m *member) findOrder(asStored bool) (err error) {
 	if m.o.OrderBy == "" {
 		return nil
 	}
@@ -32,10 +30,11 @@ func (m *member) findOrder() (err error) {
 		m.withoutOrder = datacolumn.Missing(m.order)
 	}
 	switch {
-	case m.o.KeepNewer:
+	case asStored:
 		c, err := m.upsert.view.Schema.Lookup(m.o.OrderBy)
 		if err == nil {
-			m.orderField, m.orderType = c.Field.Name, c.Type
+			m.orderColumn = m.upsert.view.Files.ArrowSchema().FieldIndices(c.Field.Name)
+			m.orderType = c.Type
 			m.order, err = m.storedForm(c, m.order)
 		}
 		if err != nil {
@@ -59,61 +58,55 @@ func (m *member) findOrder() (err error) {
 	return nil
 }
 
-// sortCounting sorts the rows that count by their keys' numbers, and those of one key from the oldest to the newest.
-func (m *member) sortCounting() {
-	pairs := make([]int64, len(m.counting))
-	for i, row := range m.counting {
-		pairs[i] = int64(m.keyOf[row])<<32 | int64(row)
-	}
-	radix.SortNumbers(pairs)
-	for i, pair := range pairs {
-		m.counting[i] = int32(pair)
-	}
-	for start, end := 0, 0; start < len(pairs); start = end {
-		key := pairs[start] >> 32
-		for end < len(pairs) && pairs[end]>>32 == key {
-			end++
-		}
-		if key != keys.None {
-			slices.SortStableFunc(m.counting[start:end], m.byAge)
-		}
-	}
-}
-
 // byAge compares two rows of the batch by OrderBy.
 func (m *member) byAge(a, b int32) int {
 	switch {
-	case m.isNewer(m.order, int(a), int(b)):
+	case m.isNewer(a, b):
 		return 1
-	case m.isNewer(m.order, int(b), int(a)):
+	case m.isNewer(b, a):
 		return -1
 	}
 	return 0
 }
 
-// isNewer reports whether value i of an array is larger than the value OrderBy in a row of the batch. NULL is smallest.
-// If the two have no order, admit or settle fails the call, so the answer has no effect.
-func (m *member) isNewer(a arrow.Array, i, row int) bool {
-	const lacksOrder = "the row lacks the column of OrderBy, and competes with a row that has a value: give it one"
+const lacksOrder = "the row lacks the column of OrderBy, and competes with a row that has a value: give it one"
+
+// isNewer reports whether one row of the batch has a larger value of OrderBy than another. If the two have no order,
+// admit fails the call, so the answer has no effect.
+func (m *member) isNewer(a, b int32) (newer bool) {
 	switch {
-	case a.IsValid(i) && bitset.Has(m.withoutOrder, row):
-		m.refuseOrder(row, lacksOrder)
-	case a == m.order && a.IsValid(row) && bitset.Has(m.withoutOrder, i):
-		m.refuseOrder(i, lacksOrder)
+	case m.unordered != nil:
+	case bitset.Has(m.withoutOrder, int(a)) && m.order.IsValid(int(b)):
+		m.unordered = m.keyError(int(a), lacksOrder)
+	default:
+		newer, m.unordered = m.exceeds(value{m.order, int(a)}, int(b))
 	}
-	if a.IsNull(i) || m.order.IsNull(row) {
-		return a.IsValid(i)
+	return newer
+}
+
+// exceeds reports whether a value is larger than that of OrderBy in a row of the batch. NULL is smallest.
+func (m *member) exceeds(v value, row int) (bool, error) {
+	switch {
+	case v.isNull():
+		return false, nil
+	case bitset.Has(m.withoutOrder, row):
+		return false, m.keyError(row, lacksOrder)
+	case m.order.IsNull(row):
+		return true, nil
 	}
-	texts, isText := m.order.(*array.String)
-	if !isText {
-		return cell.At(a, m.orderType, i).Compare(cell.At(m.order, m.orderType, row)) > 0
+	switch own := m.order.(type) {
+	case *array.Int64:
+		return v.array.(*array.Int64).Value(v.i) > own.Value(row), nil
+	case *array.Timestamp:
+		return v.array.(*array.Timestamp).Value(v.i) > own.Value(row), nil
+	case *array.String:
+		order, err := m.compareText(v.array.(*array.String).Value(v.i), own.Value(row))
+		if err != nil {
+			return false, m.keyError(row, err.Error())
+		}
+		return order > 0, nil
 	}
-	order, err := m.compareText(a.(*array.String).Value(i), texts.Value(row))
-	if err != nil {
-		m.refuseOrder(row, err.Error())
-		return true
-	}
-	return order > 0
+	return cell.At(v.array, m.orderType, v.i).Compare(cell.At(m.order, m.orderType, row)) > 0, nil
 }
 
 // OrderOfTexts returns the default of CompareText for a column. zone is that of local times, and may be nil.
@@ -126,14 +119,5 @@ func OrderOfTexts(column string, zone *time.Location) func(a, b string) (int, er
 				schema.QuoteName(column), a, b, err)
 		}
 		return order, nil
-	}
-}
-
-// refuseOrder notes why a row can't be ordered, unless an earlier one couldn't.
-func (m *member) refuseOrder(row int, reason string) {
-	m.upsert.mu.Lock()
-	defer m.upsert.mu.Unlock()
-	if m.unordered == nil {
-		m.unordered = m.keyError(row, reason)
 	}
 }

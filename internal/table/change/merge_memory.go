@@ -44,7 +44,7 @@ func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Res
 	if err != nil {
 		return e, Result{}, err
 	}
-	if e, err = removal(v, chosen, old, d); err != nil {
+	if e, err = removal(v, chosen, old, func(i int) bool { return d.Clauses[i] == nil }); err != nil {
 		return e, Result{}, err
 	}
 	if e.New, err = c.updatedInMemory(tx, old, d); err != nil {
@@ -60,12 +60,12 @@ func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Res
 	return e, counts, err
 }
 
-// removal returns the edit that removes the rows which have a clause.
-func removal(v *View, chosen *overlay.Selector, old []*overlay.Row, d *clauses.Decision) (e overlay.Edit, err error) {
+// removal returns the edit that removes the old rows of a selector, except those that stay.
+func removal(v *View, chosen *overlay.Selector, old []*overlay.Row, stays func(int) bool) (e overlay.Edit, err error) {
 	var staying []*overlay.Row
-	for i, clause := range d.Clauses {
-		if clause == nil {
-			staying = append(staying, old[i])
+	for i, row := range old {
+		if stays(i) {
+			staying = append(staying, row)
 		}
 	}
 	if len(staying) < len(old) && v.appendOnly() {

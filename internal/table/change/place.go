@@ -77,17 +77,10 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 // successors returns for each key the step whose row updates its old row. If a key has no such row, or several old
 // rows, the element is noStep. So the values of a successor depend on no file but that of its old row.
 func (u *upsert) successors() []int32 {
-	const several = 2
-	oldRows := make([]uint8, len(u.firstStep))
-	for _, file := range u.outcome.old.files {
-		for _, r := range file.rows {
-			oldRows[r.Key] = min(oldRows[r.Key]+1, several)
-		}
-	}
 	successors := slices.Repeat([]int32{noStep}, len(u.firstStep))
-	for _, r := range u.outcome.newRows {
-		if key := u.steps[r.step].key; r.updates != noRow && oldRows[key] == 1 {
-			successors[key] = r.step
+	for _, s := range u.outcome.newRows {
+		if key := u.steps[s].key; u.outcome.replaced[s].origin != noRow && u.outcome.oldByKey[key] == 1 {
+			successors[key] = s
 		}
 	}
 	return successors
@@ -156,11 +149,7 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 // patched, the new rows come last.
 func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
 	u := x.work.placer
-	positions := make([]int, len(e.placed))
-	for i, step := range e.placed {
-		positions[i] = u.position(u.outcome, step)
-	}
-	taken, err := takeRows(u.outcome.rows, positions, u.mem)
+	taken, err := u.take(u.outcome, e.placed)
 	if err != nil {
 		return err
 	}

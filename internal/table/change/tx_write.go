@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -197,19 +196,14 @@ func (tx *Tx) writeByKeys(ctx context.Context, r *request) (Result, error) {
 	return tx.write(ctx, edit, func(t Target) (Result, error) { return upsertAlone(ctx, t, r) })
 }
 
-// upserted works out a request without files. The rows that have its keys enter the upsert as a member before the
-// request, so all options mean what they mean for rows of the table.
+// upserted works out a request without files. The rows that have its keys stand for the rows of one file.
 func (tx *Tx) upserted(ctx context.Context, r *request) (e overlay.Edit, counts Result, err error) {
 	if r.batch.NumRows() > maxTxRows || r.o.AddColumns || len(r.o.Actions) > 0 || r.o.Progress != nil {
 		return e, counts, errNeedsFiles
 	}
 	u := &upsert{view: tx.snapshot.View, mem: overlay.Memory}
 	defer u.release()
-	one, err := u.admitAlone(r)
-	if err != nil {
-		return e, counts, err
-	}
-	chosen, err := overlay.ByKeys(u.keyColumns, one.keys)
+	chosen, err := u.admitAlone(r)
 	if err != nil {
 		return e, counts, err
 	}
@@ -217,92 +211,72 @@ func (tx *Tx) upserted(ctx context.Context, r *request) (e overlay.Edit, counts 
 	if err != nil {
 		return e, counts, err
 	}
-	if err := u.playOn(old, one); err != nil {
+	found, err := u.findInMemory(old)
+	if err != nil {
+		return e, counts, err
+	}
+	settled, err := u.settleOn(found)
+	if settled.refusesDuplicates && u.view.Txn.MayHaveStrays() { // see doubtDuplicates
+		err = errNeedsFiles
+	}
+	if err != nil {
 		return e, counts, err
 	}
 	if e, err = u.edit(chosen, old, &tx.room); err != nil {
 		return e, counts, err
 	}
-	c := u.outcome.counts[slices.Index(u.members, one)]
+	c := u.outcome.counts[0]
 	return e, Result{RowsDeleted: c.deleted, RowsInserted: c.inserted, RowsUpdated: c.updated}, nil
 }
 
-// admitAlone gives a new upsert the keys of its only request, and returns the request as a member for playOn.
-func (u *upsert) admitAlone(r *request) (*member, error) {
+// admitAlone gives a new upsert its only request, and returns the selector of the request's keys.
+func (u *upsert) admitAlone(r *request) (*overlay.Selector, error) {
 	if err := u.findKeyColumns(r); err != nil {
 		return nil, err
 	}
-	u.keys = keys.NewSet(u.keyColumns, int(r.batch.NumRows()))
-	one := &member{request: r, upsert: u}
-	return one, one.admit()
+	if err := u.admit([]*request{r}); err != nil {
+		return nil, err
+	}
+	if err := u.members[0].refused; err != nil {
+		return nil, err
+	}
+	return overlay.ByKeys(u.keyColumns, u.members[0].keys)
 }
 
-// playOn computes the outcome of one member on rows in memory. These rows become a member before it.
-func (u *upsert) playOn(old []*overlay.Row, one *member) error {
-	if len(old) > 0 {
-		batch, err := overlay.Batch(u.view.Files.ArrowSchema(), old, overlay.Memory)
-		if err != nil {
-			return err
+// findInMemory does for rows in memory what find does for those of a file.
+func (u *upsert) findInMemory(old []*overlay.Row) (found foundRows, err error) {
+	if len(old) == 0 {
+		return found, nil
+	}
+	batch, err := overlay.Batch(u.view.Files.ArrowSchema(), old, overlay.Memory)
+	if err != nil {
+		return found, err
+	}
+	values, err := u.members[0].keyValues(batch)
+	if err != nil {
+		return found, err
+	}
+	file := oldRows{batches: [][]arrow.Array{batch.Columns()}}
+	for i, key := range u.keys.Find(values) {
+		if key == keys.None { // the stored form of its key differs, so only a search can decide
+			return found, errNeedsFiles
 		}
-		before := &member{request: &request{kind: existingRows, batch: batch}, upsert: u, stored: batch}
-		if err := before.chooseRows(); err != nil {
-			return err
-		}
-		u.members = append(u.members, before)
+		file.rows = append(file.rows, oldRow{Row: int64(i), Key: key})
 	}
-	u.members = append(u.members, one)
-	if err := u.chainSteps(); err != nil {
-		return err
+	if err := u.findDeleters(file.rows, batch.Columns()); err != nil {
+		return found, err
 	}
-	if err := u.joinRows(); err != nil {
-		return err
-	}
-	settled, err := u.settle(nil)
-	if settled.refusesDuplicates && u.view.Txn.MayHaveStrays() { // see doubtDuplicates
-		return errNeedsFiles
-	}
-	return err
+	err = found.add(file)
+	return found, err
 }
 
-// oldRowOf returns the row in memory that a step of playOn stands for, or nil if the step belongs to the request.
-func (u *upsert) oldRowOf(step int32, old []*overlay.Row) *overlay.Row {
-	s := u.steps[step]
-	if u.members[s.member].kind != existingRows {
-		return nil
-	}
-	return old[s.row]
-}
-
-// oldRowReplacedBy returns the row in memory whose place a step takes, directly or through earlier steps, or nil.
-func (u *upsert) oldRowReplacedBy(step int32, old []*overlay.Row) *overlay.Row {
-	for s := step; s != noStep; s = u.outcome.replaced[s].step {
-		if row := u.oldRowOf(s, old); row != nil {
-			return row
-		}
-	}
-	return nil
-}
-
-// edit returns the outcome of playOn as an edit.
+// edit returns the outcome for rows in memory as an edit.
 func (u *upsert) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) (e overlay.Edit, err error) {
-	var staying []*overlay.Row
-	var written []newRow // by the request
-	for _, r := range u.outcome.newRows {
-		if row := u.oldRowOf(r.step, old); row != nil {
-			staying = append(staying, row)
-		} else {
-			written = append(written, r)
-		}
-	}
-	if e.Removes, err = chosen.WithoutKeysOf(staying); err != nil {
+	stays := func(i int) bool { return u.outcome.old.files[0].rows[i].deletedBy == noStep }
+	if e, err = removal(u.view, chosen, old, stays); err != nil {
 		return e, err
 	}
-	if e.Old, err = e.Removes.Filter(old); err != nil {
-		return e, err
-	}
-	if len(e.Old)+len(staying) != len(old) { // a key has several rows, and only some of them stay
-		return e, errNeedsFiles
-	}
+	written := u.outcome.newRows
 	if len(written) == 0 {
 		return e, nil
 	}
@@ -314,9 +288,9 @@ func (u *upsert) edit(chosen *overlay.Selector, old []*overlay.Row, room *room) 
 	if e.New, err = keepRows(batch, room); err != nil {
 		return e, err
 	}
-	for i, r := range written {
-		if row := u.oldRowReplacedBy(r.step, old); row != nil {
-			e.New[i].Origin = row.Origin
+	for i, s := range written {
+		if row := u.outcome.replaced[s].origin; row != noRow {
+			e.New[i].Origin = old[row].Origin
 		}
 	}
 	return e, nil

@@ -19,21 +19,13 @@ var ErrKeyType = keys.ErrType
 
 // A request is one call that changes rows by their keys.
 type request struct {
-	kind  requestKind
-	o     UpsertOptions
-	batch arrow.RecordBatch
-	small bool // it fits a group of a [Queue], so it polls the log beside its work instead of before it
+	o        UpsertOptions
+	batch    arrow.RecordBatch
+	onlyKeys bool // it is a delete by keys
+	small    bool // it fits a group of a [Queue], so it polls the log beside its work instead of before it
 
 	conflicts []*conflict.Conflict // of the groups that it was in, and that gave way
 }
-
-type requestKind int
-
-const (
-	upsertRows requestKind = iota
-	deleteKeys
-	existingRows // no call: the rows that a transaction has in memory, on which its request plays
-)
 
 func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
 	if err := datafile.CheckBatch(batch); err != nil {
@@ -49,10 +41,12 @@ func upsertRequest(o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
 	case o.InsertOnly && o.Deleted != "":
 		return nil, errors.New("an upsert with InsertOnly deletes no rows: leave out Deleted")
 	}
-	return newRequest(upsertRows, o, batch)
+	return newRequest(&request{o: o, batch: batch})
 }
 
-func newRequest(kind requestKind, o UpsertOptions, batch arrow.RecordBatch) (*request, error) {
+// newRequest checks and completes the [Options] of a request.
+func newRequest(r *request) (*request, error) {
+	o := &r.o
 	if len(o.Args) > 0 {
 		return nil, errNoPredicate
 	}
@@ -60,7 +54,7 @@ func newRequest(kind requestKind, o UpsertOptions, batch arrow.RecordBatch) (*re
 	o.Actions = slices.Concat(o.Actions, o.Options.Actions)
 	o.Options.Actions = nil
 	o.Args = nil
-	return &request{kind: kind, o: o, batch: batch}, nil
+	return r, nil
 }
 
 func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
@@ -74,7 +68,8 @@ func deleteRequest(keys arrow.RecordBatch, o Options) (*request, error) {
 	if len(names) == 0 {
 		return nil, errors.New("a delete by keys needs key columns")
 	}
-	return newRequest(deleteKeys, UpsertOptions{Keys: names, InsertNullKeys: true, Options: o}, keys)
+	all := UpsertOptions{Keys: names, InsertNullKeys: true, ReplaceAllMatches: true, Options: o}
+	return newRequest(&request{o: all, batch: keys, onlyKeys: true})
 }
 
 func upsertAlone(ctx context.Context, t Target, r *request) (Result, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,6 +15,7 @@ import (
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
+	"github.com/deltaskip/deltaskip/internal/table/clauses"
 )
 
 // An oldRow is a row of the table that has one of the keys.
@@ -28,21 +28,16 @@ type oldRow struct {
 // oldRows are the rows of one file that have one of the keys.
 type oldRows struct {
 	rows    []oldRow
-	kept    []keptRow           // parallel to rows; nil unless new rows inherit ids or values
-	batches []arrow.RecordBatch // only if new rows inherit values
+	ids     []int64         // parallel to rows, with noID for a row that has none; nil without row tracking
+	batches [][]arrow.Array // the columns of each batch, as in a target. Only the inherited ones are valid
 }
 
-// A keptRow has what a new row may inherit of an old one.
-type keptRow struct {
-	id         int64 // of row tracking
-	batch, row int32 // where its values are
-	hasID      bool
-}
+const noID = math.MinInt64
 
 // foundRows numbers the old rows of some files, one file after the other.
 type foundRows struct {
 	files []oldRows // none is empty
-	ends  []int32   // by file: the number after that of its last row
+	ids   []int64   // those of all files
 	len   int32
 }
 
@@ -53,27 +48,9 @@ func (f *foundRows) add(file oldRows) error {
 	if len(file.rows) > 0 {
 		f.len += int32(len(file.rows))
 		f.files = append(f.files, file)
-		f.ends = append(f.ends, f.len)
+		f.ids = append(f.ids, file.ids...)
 	}
 	return nil
-}
-
-// fileOf returns the file of a row, and the row's position in the file's lists.
-func (f *foundRows) fileOf(number int32) (*oldRows, int) {
-	i, _ := slices.BinarySearch(f.ends, number+1)
-	return &f.files[i], len(f.files[i].rows) - int(f.ends[i]-number)
-}
-
-// at returns what was kept of a row.
-func (f *foundRows) at(number int32) keptRow {
-	file, i := f.fileOf(number)
-	return file.kept[i]
-}
-
-// values returns where the values of a row are.
-func (f *foundRows) values(number int32) place {
-	file, i := f.fileOf(number)
-	return place{file.batches[file.kept[i].batch], int(file.kept[i].row)}
 }
 
 // find implements [Work].Find.
@@ -84,19 +61,16 @@ func (u *upsert) find(ctx context.Context, v *View, f File, _ func(*datafile.Row
 	}
 	old := make([]oldRow, len(matches))
 	for i, match := range matches {
-		old[i] = oldRow{Row: match.Row, Key: match.Key, deletedBy: u.firstStep[match.Key]}
+		old[i] = oldRow{Row: match.Row, Key: match.Key}
 	}
 	found := oldRows{rows: old}
-	switch {
-	case len(old) == 0:
-	case u.readsOldRows() || len(u.guarded) > 0:
-		if err := u.readOldRows(ctx, v, f, keys.Positions(matches), &found); err != nil {
-			return Marks{}, err
-		}
-	case u.mayKeepRows():
-		for i := range old {
-			old[i].deletedBy = u.deleterOf(old[i].Key, place{})
-		}
+	if len(old) > 0 && (u.readsOldRows() || len(u.guarded) > 0) {
+		err = u.readOldRows(ctx, v, f, keys.Positions(matches), &found)
+	} else if len(old) > 0 {
+		err = u.findDeleters(old, nil)
+	}
+	if err != nil {
+		return Marks{}, err
 	}
 	deleted := make([]int64, 0, len(old))
 	for _, r := range old {
@@ -120,29 +94,24 @@ func (u *upsert) find(ctx context.Context, v *View, f File, _ func(*datafile.Row
 }
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
-// new rows inherit. It checks that no row loses a value.
+// new rows inherit or must not erase. Then it finds the deleters of the rows.
 func (u *upsert) readOldRows(
 	ctx context.Context, v *View, f File, positions *deletionvector.Vector, found *oldRows,
 ) error {
+	all := v.Files.ArrowSchema()
 	o := datafile.ReadOptions{
-		Allocator: u.mem, Columns: append([]string{}, u.compared...), Among: positions,
+		Allocator: u.mem, Columns: make([]string, len(u.read)), Among: positions,
 		Tracking: v.tracksRows(), Zone: v.Zone,
 	}
-	for _, name := range slices.Concat(u.inherited, u.guarded) {
-		if !slices.Contains(o.Columns, name) {
-			o.Columns = append(o.Columns, name)
-		}
+	for i, c := range u.read {
+		o.Columns[i] = all.Field(c).Name
 	}
 	leave, err := v.enterLocal(ctx, f.Add)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	mayKeep := u.mayKeepRows()
 	old := found.rows // the old rows that are still unread
-	if v.tracksRows() || len(u.inherited) > 0 {
-		found.kept = make([]keptRow, 0, len(old))
-	}
 	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
 		if err != nil {
 			return err
@@ -151,34 +120,20 @@ func (u *upsert) readOldRows(
 		if n > len(old) {
 			return fmt.Errorf("%s has more rows than were found", f.Path)
 		}
-		if len(u.inherited) > 0 {
-			values := rows.RecordBatch
-			values.Retain()
-			found.batches = append(found.batches, values)
-			u.mu.Lock()
-			u.own(values)
-			u.mu.Unlock()
+		columns := make([]arrow.Array, all.NumFields())
+		for i, c := range u.read {
+			columns[c] = rows.Column(i)
 		}
-		guarded := u.guardedValues(rows.RecordBatch)
-		for i := range old[:n] {
-			r := &old[i]
-			at := place{rows.RecordBatch, i}
-			if mayKeep {
-				r.deletedBy = u.deleterOf(r.Key, at)
-			}
-			if r.deletedBy != noStep && guarded != nil {
-				if err := u.checkOldRow(r, at, guarded); err != nil {
-					return err
-				}
-			}
-			if found.kept == nil {
-				continue
-			}
-			kept := keptRow{batch: int32(len(found.batches) - 1), row: int32(i)}
+		u.keepInherited(found, columns)
+		if err := u.findDeleters(old[:n], columns); err != nil {
+			return err
+		}
+		for i := 0; o.Tracking && i < n; i++ {
+			id := int64(noID)
 			if rows.IDs != nil && rows.IDs.IsValid(i) {
-				kept.id, kept.hasID = rows.IDs.Value(i), true
+				id = rows.IDs.Value(i)
 			}
-			found.kept = append(found.kept, kept)
+			found.ids = append(found.ids, id)
 		}
 		old = old[n:]
 	}
@@ -188,61 +143,60 @@ func (u *upsert) readOldRows(
 	return nil
 }
 
-// deleterOf returns the first step of a key that deletes an old row, of which old has the compared columns.
-func (u *upsert) deleterOf(key int32, old place) int32 {
-	s := u.firstStep[key]
-	for s != noStep && u.keeps(&u.steps[s], func(int) place { return old }) {
-		s = u.steps[s].next
+// keepInherited keeps the columns of the next batch of old rows that are needed after the search.
+func (u *upsert) keepInherited(found *oldRows, columns []arrow.Array) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	found.batches = append(found.batches, columns)
+	for _, c := range u.inherited {
+		columns[c].Retain()
+		u.own(columns[c])
 	}
-	return s
 }
 
-// keeps reports whether a step leaves a row in the table, although the row has its key. valueOf returns where the row
-// has its value of a column.
-func (u *upsert) keeps(s *step, valueOf func(c int) place) bool {
-	one := u.members[s.member]
-	if one.kind == existingRows || one.o.InsertOnly {
-		return true
+// findDeleters finds the first step that deletes or replaces each of some old rows, which have the given columns. A
+// step that would erase a value is refused, and leaves the row to the next one.
+func (u *upsert) findDeleters(old []oldRow, columns []arrow.Array) error {
+	t := u.newTarget(columns, func(row int32, _ fieldPath) int { return int(row) })
+	for i := range old {
+		old[i].deletedBy = u.firstStep[old[i].Key]
 	}
-	if u.isTooLate(one, int(s.row), valueOf) {
-		return true
+	if !u.mayKeep && t.atRisk == nil {
+		return nil
 	}
-	if !one.o.KeepUnchanged || s.stored == noRow {
-		return false
-	}
-	for c, values := range u.rows.Columns() {
-		kept := gapAt(one.kept, c)
-		if kept.lacks(int(s.row)) || one.leavesToTable(s.row, c) {
-			continue
+	round := make([]pair, 0, len(old))
+	for i := range old {
+		if first := old[i].deletedBy; first != noStep {
+			round = append(round, pair{first, int32(i)})
 		}
-		name := u.rows.ColumnName(c)
-		at := valueOf(c)
-		old := value{at.column(name), at.row}
-		next := value{values, int(s.stored)}
-		if !kept.sameOutside(old, next, int(s.row)) && !u.sameButForPadding(name, old, next) {
-			return false
+		old[i].deletedBy = noStep
+	}
+	checksAllSteps := u.wouldErase != nil && t.atRisk != nil
+	return u.inRounds(round, t, func(p *pair, action clauses.Action) (goesOn bool, err error) {
+		r := &old[p.row]
+		switch loss := u.checkLoss(p, action, t, false); {
+		case action == clauses.Keep:
+		case loss == nil:
+			r.deletedBy = min(r.deletedBy, p.step)
+		case r.deletedBy == noStep:
+			err = u.refuse(u.members[u.steps[p.step].member], loss)
+		default:
+			u.mu.Lock()
+			u.wouldErase[p.step] = loss
+			u.mu.Unlock()
 		}
-	}
-	return true
+		return r.deletedBy == noStep || checksAllSteps, err
+	})
 }
 
-// isTooLate reports whether KeepNewer protects a row from a row of a member's batch. valueOf is as for keeps.
-func (u *upsert) isTooLate(one *member, row int, valueOf func(c int) place) bool {
-	if !one.o.KeepNewer {
-		return false
-	}
-	old := valueOf(u.view.Files.ArrowSchema().FieldIndices(one.orderField)[0])
-	return one.isNewer(old.column(one.orderField), old.row, row)
-}
-
-// sameButForPadding reports whether a column is char(n), and two of its values differ only in trailing spaces.
-func (u *upsert) sameButForPadding(name string, a, b value) bool {
+// sameButForPadding reports whether column c is char(n), and two of its values differ only in trailing spaces.
+func (u *upsert) sameButForPadding(c int, a, b value) bool {
 	unpadded := func(v value) string { return strings.TrimRight(v.array.(*array.String).Value(v.i), " ") }
 	if _, ok := a.array.(*array.String); !ok || a.isNull() || b.isNull() || unpadded(a) != unpadded(b) {
 		return false
 	}
-	c, err := u.view.Schema.Lookup(name)
-	return err == nil && c.Field.Char > 0
+	column, err := u.view.Schema.Lookup(u.view.Files.ArrowSchema().Field(c).Name)
+	return err == nil && column.Field.Char > 0
 }
 
 // finderOf returns a [conflict.RowFinder] that compares whole keys, so it is more exact than their predicate.

@@ -64,7 +64,17 @@ func (u *upsert) gather(o *outcome, steps []int32) (arrow.RecordBatch, error) {
 
 // gatherValues is like gather for one column or field.
 func (u *upsert) gatherValues(o *outcome, steps []int32, path fieldPath) (arrow.Array, error) {
-	values, err := u.collect(steps, path, func(s int32) place { return u.fieldOf(o, s, path) })
+	positions := make([]int, len(steps))
+	for i, s := range steps {
+		if earlier := o.replaced[s].step; earlier != noStep && u.inherits(&u.steps[s], path) {
+			if at, found := slices.BinarySearch(steps, earlier); found { // don't walk a popular key's steps again
+				positions[i] = positions[at]
+				continue
+			}
+		}
+		positions[i] = u.positionOf(o, s, path)
+	}
+	values, err := u.collect(o, path, positions)
 	if err != nil || !slices.ContainsFunc(u.members, func(one *member) bool { return one.keepsBelow(path) }) {
 		return values, err
 	}
@@ -72,37 +82,15 @@ func (u *upsert) gatherValues(o *outcome, steps []int32, path fieldPath) (arrow.
 	return u.gatherFields(o, steps, path, values.(*array.Struct))
 }
 
-// collect returns a value of a column or field for each of some steps. The caller releases the result.
-func (u *upsert) collect(steps []int32, path fieldPath, placeOf func(s int32) place) (arrow.Array, error) {
-	own := path.in(u.rows.Column(path[0]))
-	pieces := []arrow.Array{own}
-	offsets := map[arrow.RecordBatch]int{}
-	total := own.Len()
-	positions := make([]int, len(steps))
-	for i, s := range steps {
-		p := placeOf(s)
-		positions[i] = p.row
-		if p.batch == u.rows {
-			continue
-		}
-		if _, known := offsets[p.batch]; !known {
-			pieces = append(pieces, path.in(p.column(u.rows.ColumnName(path[0]))))
-			offsets[p.batch] = total
-			total += int(p.batch.NumRows())
-		}
-		positions[i] += offsets[p.batch]
-	}
-	all, err := array.Concatenate(pieces, u.mem)
-	if err != nil {
-		return nil, err
-	}
+// collect returns the values of a column or field at some positions of outcome.values. The caller releases the result.
+func (u *upsert) collect(o *outcome, path fieldPath, positions []int) (arrow.Array, error) {
+	all := path.in(o.values[path[0]])
 	taken, err := datacolumn.Take(all, positions, u.mem)
-	all.Release()
 	if err != nil {
 		return nil, err
 	}
 	defer taken.Release()
-	return datacolumn.Relabel(taken, own.DataType()), nil
+	return datacolumn.Relabel(taken, all.DataType()), nil
 }
 
 // finish computes the generated columns of the rows of some steps, and checks the rows. The caller releases the result.
@@ -138,7 +126,7 @@ func (m *member) withComputedMissing(o *outcome, steps []int32, rows arrow.Recor
 		isIdentity := slices.Contains(identities, rows.ColumnName(c))
 		missing := bitset.New(len(steps))
 		for i, s := range steps {
-			inherited := isIdentity && (columns[c].IsValid(i) || m.upsert.valueOf(o, s, c).batch != m.upsert.rows)
+			inherited := isIdentity && (columns[c].IsValid(i) || m.upsert.positionOf(o, s, fieldPath{c}) >= o.firstOld)
 			bitset.SetIf(missing, i, g.lacks(int(m.upsert.steps[s].row)) && !inherited)
 		}
 		columns[c] = datacolumn.MarkMissing(columns[c], missing)
@@ -152,13 +140,11 @@ func (m *member) withComputedMissing(o *outcome, steps []int32, rows arrow.Recor
 func (m *member) predecessors(o *outcome, steps []int32) (old arrow.RecordBatch, replaces []uint64, err error) {
 	all := m.upsert.rows.Schema()
 	replaces = bitset.New(len(steps))
+	positions := make([]int, len(steps))
 	for i, s := range steps {
-		_, exists := m.upsert.predecessor(o, s)
+		position, exists := m.upsert.predecessor(o, s)
+		positions[i] = position
 		bitset.SetIf(replaces, i, exists)
-	}
-	placeOf := func(s int32) place {
-		p, _ := m.upsert.predecessor(o, s)
-		return p
 	}
 	fields := make([]arrow.Field, len(m.generating))
 	columns := make([]arrow.Array, len(m.generating))
@@ -166,7 +152,7 @@ func (m *member) predecessors(o *outcome, steps []int32) (old arrow.RecordBatch,
 	for i, name := range m.generating {
 		c := all.FieldIndices(name)[0]
 		fields[i] = all.Field(c)
-		if columns[i], err = m.upsert.collect(steps, fieldPath{c}, placeOf); err != nil {
+		if columns[i], err = m.upsert.collect(o, fieldPath{c}, positions); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -175,15 +161,15 @@ func (m *member) predecessors(o *outcome, steps []int32) (old arrow.RecordBatch,
 
 // predecessor returns the last row before that of step s that is no draft, and so has its generated values. If there is
 // none, it returns the step's own row, and false.
-func (u *upsert) predecessor(o *outcome, s int32) (_ place, exists bool) {
+func (u *upsert) predecessor(o *outcome, s int32) (position int, exists bool) {
 	for replaced := o.replaced[s]; ; replaced = o.replaced[replaced.step] {
 		switch {
 		case replaced.old != noRow:
-			return o.old.values(replaced.old), true
+			return o.firstOld + int(replaced.old), true
 		case replaced.step == noStep:
-			return place{u.rows, int(u.steps[s].stored)}, false
+			return int(u.steps[s].stored), false
 		case !u.members[u.steps[replaced.step].member].hasDrafts():
-			return place{u.rows, int(u.steps[replaced.step].stored)}, true
+			return int(u.steps[replaced.step].stored), true
 		}
 	}
 }

@@ -18,27 +18,27 @@ import (
 // identity value. The rows of such a member are drafts, which can't be checked before the old rows are known. So are
 // the rows of a member with an invalid row that may never be written.
 //
-//	findMissing     which values does Partial keep?                  (upsert_missing.go)
-//	findInherited   which others does each row inherit?
+//	translate       which values does each row inherit?              (upsert_clauses.go)
 //	play            which row does each step replace?                (upsert_play.go)
 //	finishDrafts    gather the values, and check the finished rows   (upsert_finish.go)
 
-// findInherited finds the values that rows inherit without Partial. given has the columns that are written.
-func (m *member) findInherited(given arrow.RecordBatch) error {
-	if m.kind != upsertRows || m.o.InsertOnly {
-		return nil
-	}
-	if err := m.findUnchanged(); err != nil {
-		return err
-	}
-	files := m.upsert.view.Files
+// keepMissing lets rows inherit the values that they lack.
+func (m *member) keepMissing(gaps []gap) error {
+	table := m.upsert.view.Files.ArrowSchema()
+	m.kept = inheritable(gaps, table)
 	for _, f := range m.upsert.view.Schema.Fields {
-		if m.o.Partial && f.Type.Kind != schema.Void && !files.ArrowSchema().HasField(f.Name) {
+		if f.Type.Kind != schema.Void && !table.HasField(f.Name) {
 			return fmt.Errorf("option Partial can't keep the values of column %s, because Arrow lacks its type %s",
 				schema.QuoteName(f.Name), f.Type)
 		}
 	}
-	keepsValues := len(m.kept) > 0 || m.o.Partial && len(m.computed) > 0
+	return nil
+}
+
+// keepComputed lets rows inherit identity values. If they keep other values, they may also keep generated ones. given
+// has the columns that are written.
+func (m *member) keepComputed(given arrow.RecordBatch, keepsValues bool) error {
+	files := m.upsert.view.Files
 	m.keepsGenerated = keepsValues && len(files.GeneratedColumns()) > 0 || len(files.AlwaysIdentityColumns()) > 0
 	for _, name := range files.IdentityColumns() {
 		if err := m.inheritIdentity(given, name); err != nil {
@@ -67,8 +67,8 @@ func (m *member) inheritIdentity(given arrow.RecordBatch, name string) error {
 	return nil
 }
 
-// findUnchanged reads the column Unchanged.
-func (m *member) findUnchanged() error {
+// keepUnchanged lets rows inherit the values that their column Unchanged names.
+func (m *member) keepUnchanged() error {
 	if m.o.Unchanged == "" {
 		return nil
 	}
@@ -118,51 +118,46 @@ func (m *member) keptColumn(c int) *gap {
 
 func (m *member) hasDrafts() bool { return len(m.kept) > 0 || m.keepsGenerated || m.unchecked }
 
-// leavesToTable reports whether a row of the batch lacks column c, which is generated or an identity column.
-func (m *member) leavesToTable(row int32, c int) bool { return gapAt(m.computed, c).lacks(int(row)) }
-
-// A place is a row of a batch that has columns of the table, in their stored form.
-type place struct {
-	batch arrow.RecordBatch
-	row   int
-}
-
-func (p place) column(name string) arrow.Array {
-	return p.batch.Column(p.batch.Schema().FieldIndices(name)[0])
-}
-
-// valueOf returns where the row of step s has its value of column c.
-func (u *upsert) valueOf(o *outcome, s int32, c int) place { return u.fieldOf(o, s, fieldPath{c}) }
-
-// fieldOf is like valueOf for a column or a field. Fields below it may be elsewhere.
-func (u *upsert) fieldOf(o *outcome, s int32, path fieldPath) place {
+// positionOf returns where the row of step s has a column or a field in outcome.values. Fields below it may be
+// elsewhere.
+func (u *upsert) positionOf(o *outcome, s int32, path fieldPath) int {
 	for u.inherits(&u.steps[s], path) {
 		replaced := &o.replaced[s]
 		if replaced.old != noRow {
-			return o.old.values(replaced.old)
+			return o.firstOld + int(replaced.old)
 		}
 		if replaced.step == noStep {
 			break
 		}
 		s = replaced.step
 	}
-	return place{u.rows, int(u.steps[s].stored)}
+	return int(u.steps[s].stored)
 }
 
-// noteInherited notes the columns of old rows that a member needs after the search.
-func (u *upsert) noteInherited(one *member) {
-	names := slices.Clone(one.generating)
-	for _, g := range one.kept {
-		names = append(names, u.view.Files.ArrowSchema().Field(g.position).Name)
+// joinValues sets outcome.values.
+func (u *upsert) joinValues(o *outcome) (err error) {
+	o.values = make([]arrow.Array, u.view.Files.ArrowSchema().NumFields())
+	if u.rows != nil {
+		o.firstOld = int(u.rows.NumRows())
+		copy(o.values, u.rows.Columns())
 	}
-	if one.comparesKeys() {
-		for _, c := range one.otherKeys {
-			names = append(names, u.view.Files.ArrowSchema().Field(c.position).Name)
+	for _, c := range u.inherited {
+		var pieces []arrow.Array
+		if u.rows != nil {
+			pieces = append(pieces, o.values[c])
 		}
-	}
-	for _, name := range names {
-		if !slices.Contains(u.inherited, name) {
-			u.inherited = append(u.inherited, name)
+		for _, file := range o.old.files {
+			for _, columns := range file.batches {
+				pieces = append(pieces, columns[c])
+			}
 		}
+		if len(pieces) == 0 {
+			continue
+		}
+		if o.values[c], err = array.Concatenate(pieces, u.mem); err != nil {
+			return err
+		}
+		u.own(o.values[c])
 	}
+	return nil
 }

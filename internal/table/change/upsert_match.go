@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/declared"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -28,7 +28,7 @@ type newMatch struct{ step, earlier int32 }
 
 // findOtherKeys decides whether the member's matches are checked, and by which columns.
 func (m *member) findOtherKeys() error {
-	if m.kind != upsertRows || m.o.ReplaceAllMatches {
+	if m.o.ReplaceAllMatches {
 		return nil
 	}
 	v := m.upsert.view
@@ -50,30 +50,17 @@ func (m *member) findOtherKeys() error {
 	return nil
 }
 
-// checkRepeatedKeys returns an error if two rows of the batch have the same keys, but different declared keys.
-func (m *member) checkRepeatedKeys() error {
+// checkSameKeys returns an error if some rows of the batch, which have the same keys, have different declared keys.
+func (m *member) checkSameKeys(rows []int32) error {
 	for _, other := range m.otherKeys {
-		if other.values == nil {
-			continue
-		}
-		if err := m.checkRepeatedKeysBy(other); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (m *member) checkRepeatedKeysBy(other otherKey) error {
-	first := m.upsert.borrowRowsByKey() // that has a value
-	defer first.clear(m.keyOf)
-	for row, key := range m.keyOf {
-		switch {
-		case key == keys.None || other.values.IsNull(row):
-		case first[key] == noRow:
-			first[key] = int32(row)
-		default:
-			err := m.checkSameKey(row, other, value{other.values, row}, value{other.values, int(first[key])})
-			if err != nil {
+		var first value
+		for _, row := range rows {
+			if other.values == nil || other.values.IsNull(int(row)) {
+				continue
+			}
+			own := value{other.values, int(row)}
+			first = cmp.Or(first, own)
+			if err := m.checkSameKey(own.i, other, own, first); err != nil {
 				return err
 			}
 		}
@@ -83,17 +70,17 @@ func (m *member) checkRepeatedKeysBy(other otherKey) error {
 
 // checkSameKey returns an error if a row of the batch and a row that it matches differ in the declared key.
 func (m *member) checkSameKey(row int, other otherKey, own, matched value) error {
-	name := m.upsert.view.Files.ArrowSchema().Field(other.position).Name
-	if own.equals(matched) || m.upsert.sameButForPadding(name, own, matched) {
+	if own.equals(matched) || m.upsert.sameButForPadding(other.position, own, matched) {
 		return nil
 	}
+	name := m.upsert.view.Files.ArrowSchema().Field(other.position).Name
 	return m.keyError(row, fmt.Sprintf("the row has %[1]s = %[2]s, and matches one with %[1]s = %[3]s: %[4]s",
 		schema.QuoteName(name), own, matched, m.adviceForMatches()))
 }
 
 // comparesKeys reports whether the member's rows must have the declared keys of the rows that they match. That includes
 // a row that stays because it is newer, or else the member's row would be dropped in favor of another tenant's.
-func (m *member) comparesKeys() bool { return len(m.otherKeys) > 0 && !m.o.InsertOnly }
+func (m *member) comparesKeys() bool { return len(m.otherKeys) > 0 && len(m.matched) > 0 }
 
 func (m *member) adviceForMatches() string {
 	const allow = "set ReplaceAllMatches to replace every row that matches"
@@ -130,7 +117,7 @@ func (u *upsert) refuseAmongSeveral(s int32) error {
 			return nil
 		}
 		next := u.members[u.steps[s].member]
-		if !next.checksMatches || next.o.InsertOnly || next.o.KeepNewer || next.o.KeepUnchanged {
+		if !next.checksMatches || next.mayKeep() {
 			return nil
 		}
 	}
@@ -149,7 +136,7 @@ func (u *upsert) checkDeclaredKeys(o *outcome) error {
 				if refusal == nil {
 					continue
 				}
-				if err := u.refuse(u.members[u.memberOf(s)], refusal); err != nil {
+				if err := u.refuse(u.members[u.steps[s].member], refusal); err != nil {
 					return err
 				}
 			}
@@ -208,7 +195,7 @@ func (u *upsert) ownValue(o *outcome, s int32, c int) (_ value, known bool) {
 	one := u.members[step.member]
 	position := u.position(o, s)
 	isDraft := one.hasDrafts() && position == int(step.stored)
-	isOpen := isDraft && (u.inherits(step, fieldPath{c}) || one.leavesToTable(step.row, c))
+	isOpen := isDraft && (u.inherits(step, fieldPath{c}) || gapAt(one.computed, c).lacks(int(step.row)))
 	return value{o.rows.Column(c), position}, !isOpen
 }
 
@@ -222,6 +209,5 @@ func (u *upsert) lastValue(o *outcome, r replacedRow, c int) (_ value, known boo
 			return v, true
 		}
 	}
-	at := o.old.values(r.old)
-	return value{at.column(u.view.Files.ArrowSchema().Field(c).Name), at.row}, true
+	return value{o.values[c], o.firstOld + int(r.old)}, true
 }

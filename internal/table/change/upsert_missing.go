@@ -11,6 +11,8 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/deletionvector"
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
+	"github.com/deltaskip/deltaskip/internal/table/assign"
+	"github.com/deltaskip/deltaskip/internal/table/clauses"
 	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -19,7 +21,7 @@ import (
 // deployment. So an upsert fails if a row that it replaces would lose a value in one of them (invariant 11).
 //
 //	findMissing   which columns and fields do the rows lack?
-//	checkLoss     does a replaced row have a value there? checkOldRow asks for stored rows, checkNewRows for others
+//	checkLoss     does a replaced row have a value there?
 //
 // checkSuperseded does the same for the rows of a batch that never become steps.
 //
@@ -32,30 +34,35 @@ type guard struct {
 	advice string
 }
 
-// findMissing decides what becomes of the values that rows lack: the table computes them, the rows keep those of the
-// rows that they replace, or guards protect these. given has the columns of the batch that are written.
-func (m *member) findMissing(given arrow.RecordBatch) {
-	if m.kind != upsertRows {
-		return
+// findMissing notes the generated and identity columns that rows lack, and returns the other gaps. given has the
+// columns of the batch that are written.
+func (m *member) findMissing(given arrow.RecordBatch) []gap {
+	files := m.upsert.view.Files
+	gaps := gapsOf(files.ArrowSchema(), given)
+	if len(gaps) == 0 {
+		return nil
 	}
+	ownRule := slices.Concat(files.GeneratedColumns(), files.IdentityColumns())
+	for i, g := range gaps {
+		for w := range g.rows {
+			g.rows[w] &^= bitset.Word(m.deleted, w) // a delete needs only its key
+		}
+		if g.lacksWhole() && slices.Contains(ownRule, files.ArrowSchema().Field(g.position).Name) {
+			m.computed = append(m.computed, g)
+			gaps[i] = g.onlyBelow()
+		}
+	}
+	return slices.DeleteFunc(gaps, gap.isEmpty)
+}
+
+// guardAll protects the values of replaced rows in all gaps, and in the columns whose types Arrow lacks.
+func (m *member) guardAll(gaps []gap, given arrow.RecordBatch) {
 	v := m.upsert.view
 	table := v.Files.ArrowSchema()
-	gaps := m.leaveToTable(m.withoutDeletes(gapsOf(table, given)))
-	if m.o.InsertOnly {
-		return
-	}
-	if m.o.Partial {
-		m.kept = inheritable(gaps, table)
-	}
-	if m.o.EraseMissing {
-		return
-	}
-	m.guardLists(gaps, table, nil)
-	if !m.o.Partial {
-		for _, g := range gaps {
-			const advice = "set Partial to keep the value, or set EraseMissing to erase it"
-			m.guards = append(m.guards, guard{g, fieldPath{g.position}, advice})
-		}
+	m.guardLists(gaps, table, nil, "or set EraseMissing to erase the value")
+	for _, g := range gaps {
+		const advice = "set Partial to keep the value, or set EraseMissing to erase it"
+		m.guards = append(m.guards, guard{g, fieldPath{g.position}, advice})
 	}
 	if table.NumFields() == len(v.Schema.Fields) {
 		return
@@ -67,124 +74,64 @@ func (m *member) findMissing(given arrow.RecordBatch) {
 	}
 }
 
-// withoutDeletes returns the gaps of the rows that may be written. A delete needs only its key.
-func (m *member) withoutDeletes(gaps []gap) []gap {
-	if m.deleted == nil {
-		return gaps
-	}
-	for _, g := range gaps {
-		for row := range bitset.Each(g.rows) {
-			if m.deletes(row) {
-				bitset.Clear(g.rows, row)
-			}
-		}
-	}
-	return slices.DeleteFunc(gaps, gap.isEmpty)
-}
-
-// leaveToTable notes the generated and identity columns that rows lack, and returns the other gaps.
-func (m *member) leaveToTable(gaps []gap) []gap {
-	if len(gaps) == 0 {
-		return nil
-	}
-	files := m.upsert.view.Files
-	ownRule := slices.Concat(files.GeneratedColumns(), files.IdentityColumns())
-	for i, g := range gaps {
-		if g.lacksWhole() && slices.Contains(ownRule, files.ArrowSchema().Field(g.position).Name) {
-			m.computed = append(m.computed, g)
-			gaps[i] = g.onlyBelow()
-		}
-	}
-	return slices.DeleteFunc(gaps, gap.isEmpty)
-}
-
 // guardLists guards the gaps within lists and maps, which no row can inherit. above is the path of the fields' struct.
-func (m *member) guardLists(gaps []gap, fields fieldList, above fieldPath) {
+// toErase ends the advice.
+func (m *member) guardLists(gaps []gap, fields fieldList, above fieldPath, toErase string) {
+	const advice = "Partial can't keep a field in a list or a map, so add the field, "
 	for _, g := range gaps {
 		if len(g.below) == 0 {
 			continue
 		}
 		at := append(slices.Clip(above), g.position)
 		if inner, ok := ordinaryStruct(fields.Field(g.position).Type); ok {
-			m.guardLists(g.below, inner, at)
+			m.guardLists(g.below, inner, at, toErase)
 		} else {
-			m.guards = append(m.guards, guard{g.onlyBelow(), at, m.adviceForLists()})
+			m.guards = append(m.guards, guard{g.onlyBelow(), at, advice + toErase})
 		}
 	}
 }
 
-// noteGuarded notes the columns in which a member must not erase values.
-func (u *upsert) noteGuarded(one *member) {
-	if one.stored == nil { // it only deletes
-		return
-	}
-	for _, g := range one.guards {
-		if name := u.view.Files.ArrowSchema().Field(g.at[0]).Name; !slices.Contains(u.guarded, name) {
-			u.guarded = append(u.guarded, name)
-		}
-	}
-}
-
-// guardedValues returns the guarded columns of some old rows, by their positions in the stored form. It leaves out
-// those that have only NULLs, and returns nil if none is left. Statistics may be false, so it asks only the rows.
-func (u *upsert) guardedValues(old arrow.RecordBatch) (columns []arrow.Array) {
-	if u.view.appendOnly() { // such a table refuses to replace a row in any case
+// checkLoss returns an error if the action of a pair erases a value. isOwn says that the step's member wrote the row.
+func (u *upsert) checkLoss(p *pair, action clauses.Action, t *target, isOwn bool) error {
+	if action != clauses.Update || t.atRisk == nil {
 		return nil
 	}
-	all := u.view.Files.ArrowSchema()
-	for _, name := range u.guarded {
-		values := place{batch: old}.column(name)
-		if values.NullN() == values.Len() {
-			continue
-		}
-		if columns == nil {
-			columns = make([]arrow.Array, all.NumFields())
-		}
-		columns[all.FieldIndices(name)[0]] = values
-	}
-	return columns
-}
-
-// checkLoss returns an error if step s erases a value of a row that it replaces. columnOf returns the column in which
-// that row has its value of a column or field, or one without an array if that is NULL.
-func (u *upsert) checkLoss(s *step, columnOf func(fieldPath) value) error {
+	s := &u.steps[p.step]
 	one := u.members[s.member]
 	for i := range one.guards {
 		g := &one.guards[i]
-		if !g.mayLack(int(s.row)) || u.inherits(s, g.at) {
+		if !t.atRisk[g.at[0]] || !g.mayLack(int(s.row)) || u.inherits(s, g.at) {
 			continue
 		}
-		old := columnOf(g.at)
-		if old.array == nil {
-			continue
-		}
-		old.array = g.at.in(old.array)
+		var old value
+		old.array, old.i = t.locate(p.row, g.at)
 		next := value{g.at.in(u.rows.Column(g.at[0])), int(s.stored)}
-		if path := g.lost(old, next, int(s.row)); path != "" {
-			return lossError(int(s.row), path, g.advice)
+		path := g.lost(old, next, int(s.row))
+		if path == "" {
+			continue
 		}
+		if !isOwn { // an append-only table refuses to replace such a row in any case
+			if deletes, err := one.deletesFirst(s.row, t, p.row); deletes || err != nil || u.view.appendOnly() {
+				return err
+			}
+		}
+		return lossError(int(s.row), path, g.advice)
 	}
 	return nil
 }
 
-// adviceForLists says what to do about a lost field in a list or a map.
-func (m *member) adviceForLists() string {
-	const advice = "Partial can't keep a field in a list or a map, so add the field"
-	if m.o.Partial { // the command has one flag for both options
-		return advice + ", with NULL to erase the value"
+// deletesFirst reports whether the batch deletes a row of the target that was there before it. A row of the batch with
+// the same key then replaces nothing.
+func (m *member) deletesFirst(row int32, t *target, old int32) (bool, error) {
+	last, deletes := m.lastDelete[m.keyOf[row]]
+	if !deletes {
+		return false, nil
 	}
-	return advice + ", or set EraseMissing to erase the value"
-}
-
-// deletesRow reports whether the batch of step s asks to delete the row that the step removes. It may then insert the
-// key again, and that row replaces nothing.
-func (u *upsert) deletesRow(s *step, valueOf func(c int) place) bool {
-	one := u.members[s.member]
-	if s.stored == noRow {
-		return true
-	}
-	deletes := one.lastDelete != nil && one.lastDelete[s.row] != noRow
-	return deletes && !u.isTooLate(one, int(one.lastDelete[s.row]), valueOf)
+	actions, err := m.matched.Actions(nil, &clauses.Pairs{
+		Source: assign.Selection{Batch: m.batch, Rows: []int{int(last)}},
+		Locate: func(_ int, path []int) (arrow.Array, int) { return t.locate(old, path) },
+	})
+	return actions[0] == clauses.Delete, err
 }
 
 func lossError(row int, path, advice string) error {

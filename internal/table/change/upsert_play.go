@@ -6,11 +6,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/table/clauses"
 )
 
 // An outcome is the effect of an upsert on the rows that were found.
 type outcome struct {
-	newRows  []newRow      // the rows that are left after all steps, in the order of their steps
+	newRows  []int32       // the steps whose rows are left at the end, in order
+	updated  int64         // how many of them update an old row
 	counts   []rowCounts   // by member, as if each had been committed by itself
 	replaced []replacedRow // by step
 	losses   []stepLoss    // the steps that would erase a value of an earlier step. They were skipped
@@ -18,8 +20,13 @@ type outcome struct {
 	amongSeveral []int32    // the steps that must not replace one of several rows, but do
 	newMatches   []newMatch // of the members that compare declared keys
 
-	old    foundRows // the rows of the table that have a key
-	placed []bool    // by step: its row is written with the file of the row that it updates; nil if none is
+	old      foundRows // the rows of the table that have a key
+	oldByKey []int32   // how many of them have each key
+	placed   []bool    // by step: its row is written with the file of the row that it updates; nil if none is
+
+	// values has the columns of upsert.rows. Those that are inherited go on with the old rows, from firstOld on.
+	values   []arrow.Array
+	firstOld int
 
 	rows     arrow.RecordBatch // upsert.rows, and after them the finished drafts
 	finished []uint32          // by step: the position of its finished draft in rows, or 0; nil without drafts
@@ -29,15 +36,11 @@ type outcome struct {
 type replacedRow struct {
 	old     int32 // its number in outcome.old; noRow unless it is a row of the table
 	step    int32 // noStep unless it is the row of an earlier step
+	origin  int32 // the old row whose place it takes, directly or through earlier steps; noRow if there is none
+	removed int32 // how many rows the step deletes or replaces, other than those of its member
 	inserts bool  // the step inserts its row, and no later step of the same member replaces it
+	isLeft  bool  // no later step replaces it at all
 	counted bool  // the member counts the step's row as updated
-	several bool  // the step removes a row whose key other rows have, too
-}
-
-// A newRow is a row that a step inserts.
-type newRow struct {
-	step    int32
-	updates int32 // the row in outcome.old whose place it takes, directly or through earlier steps; noRow if none
 }
 
 // rowCounts are as in [Result].
@@ -51,11 +54,13 @@ func (u *upsert) settle(files []File) (s settlement, err error) {
 			return s, err
 		}
 	}
-	u.outcome = u.play(old)
-	for _, one := range u.members {
-		if one.refused == nil && one.unordered != nil {
-			return s, one.unordered
-		}
+	return u.settleOn(old)
+}
+
+// settleOn computes the outcome for old rows whose deleters are known.
+func (u *upsert) settleOn(old foundRows) (s settlement, err error) {
+	if u.outcome, err = u.play(old); err != nil {
+		return s, err
 	}
 	if u.view.appendOnly() && slices.ContainsFunc(u.outcome.counts, func(c rowCounts) bool { return c.deleted > 0 }) {
 		return s, ErrAppendOnly // one member replaces the row of another
@@ -63,11 +68,7 @@ func (u *upsert) settle(files []File) (s settlement, err error) {
 	if err := u.settleLosses(); err != nil {
 		return s, err
 	}
-	for _, r := range u.outcome.newRows {
-		if r.updates != noRow {
-			s.updated++
-		}
-	}
+	s.updated = u.outcome.updated
 	s.inserts = slices.ContainsFunc(u.outcome.counts, func(c rowCounts) bool { return c.inserted > 0 })
 	if err := u.finishDrafts(u.outcome); err != nil {
 		return s, err
@@ -77,136 +78,131 @@ func (u *upsert) settle(files []File) (s settlement, err error) {
 }
 
 // play runs the steps of each key in order, on the given rows of the table.
-func (u *upsert) play(old foundRows) *outcome {
+func (u *upsert) play(old foundRows) (*outcome, error) {
 	o := &outcome{
-		counts: make([]rowCounts, len(u.members)), rows: u.rows, old: old,
-		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep}}, len(u.steps)),
+		rows: u.rows, old: old, oldByKey: make([]int32, len(u.firstStep)),
+		replaced: slices.Repeat([]replacedRow{{old: noRow, step: noStep, origin: noRow}}, len(u.steps)),
 	}
-	oldUntil := u.deleteOld(o)
-	left := slices.Repeat([]newRow{{step: noStep}}, len(u.steps)) // by step
-
-	var live []newRow // the rows that earlier steps of the key have inserted
-	for key, first := range u.firstStep {
-		live = live[:0]
-		for s := first; s != noStep; s = u.steps[s].next {
-			live = u.playStep(o, s, live, oldUntil[key])
-		}
-		for _, r := range live {
-			left[r.step] = r
-		}
+	if err := u.joinValues(o); err != nil {
+		return nil, err
 	}
+	o.deleteOld()
+	oldLeft := slices.Clone(o.oldByKey)
+	round := make([]pair, 0, len(u.firstStep))
 	for s, step := range u.steps {
-		if step.key == keys.None && step.stored != noRow && !u.members[step.member].o.UpdateOnly {
-			left[s] = newRow{int32(s), noRow}
-			o.counts[step.member].inserted++
-			o.replaced[s].inserts = true
+		if step.key == keys.None || u.firstStep[step.key] == int32(s) {
+			round = append(round, pair{int32(s), noRow})
 		}
 	}
-	o.newRows = slices.DeleteFunc(left, func(r newRow) bool { return r.step == noStep })
-	return o
+	// The row of a pair is that of an earlier step. A key has at most one, and only after its old rows are gone.
+	t := u.newTarget(o.values, func(s int32, path fieldPath) int { return u.positionOf(o, s, path) })
+	err := u.inRounds(round, t, func(p *pair, action clauses.Action) (goesOn bool, _ error) {
+		if p.row == noRow {
+			action = u.actionAmongOld(o, p.step, action, oldLeft)
+		} else if !u.removeNewRow(o, p, action, t) {
+			return true, nil
+		}
+		p.row = noRow
+		if action == clauses.Update || action == clauses.Insert {
+			p.row = p.step
+			o.replaced[p.step].inserts = true
+			o.replaced[p.step].isLeft = true
+		}
+		return true, nil
+	})
+	u.count(o)
+	return o, err
 }
 
-// deleteOld counts the old rows that steps delete, and notes the first one of each step. It returns a step for each
-// key: all steps before that one leave an old row in the table.
+// deleteOld notes the old rows of each key, and those that each step deletes.
 //
 // The rows are in no order of their keys, so most accesses miss the processor's cache. Each gets a short loop, in
 // which the processor waits for many rows at once.
-func (u *upsert) deleteOld(o *outcome) (oldUntil []int32) {
-	oldUntil = make([]int32, len(u.firstStep))
+func (o *outcome) deleteOld() {
 	number := o.old.len
 	for _, file := range slices.Backward(o.old.files) { // so that the first row is noted last
 		for _, r := range slices.Backward(file.rows) {
 			number--
 			if r.deletedBy != noStep {
 				replaced := &o.replaced[r.deletedBy]
-				replaced.several = replaced.old != noRow
 				replaced.old = number
+				replaced.origin = number
+				replaced.counted = true
+				replaced.removed++
 			}
 		}
 		for _, r := range file.rows {
-			oldUntil[r.Key] = max(oldUntil[r.Key], r.deletedBy)
-		}
-		for _, r := range file.rows {
-			if r.deletedBy != noStep {
-				o.counts[u.memberOf(r.deletedBy)].deleted++
-			}
+			o.oldByKey[r.Key]++
 		}
 	}
-	return oldUntil
 }
 
-// memberOf returns the member of a step. A large call is carried out alone, so its steps needn't be loaded.
-func (u *upsert) memberOf(step int32) int32 {
-	if len(u.members) == 1 {
-		return 0
-	}
-	return u.steps[step].member
-}
-
-// playStep applies step s to the new rows of its key, and returns the remaining rows.
-func (u *upsert) playStep(o *outcome, s int32, live []newRow, oldUntil int32) []newRow {
+// actionAmongOld returns the action of a step that matches no row of an earlier one. notMatched applies if no old row
+// has its key either. oldLeft has the number of old rows of each key before the step, and is updated.
+func (u *upsert) actionAmongOld(o *outcome, s int32, notMatched clauses.Action, oldLeft []int32) clauses.Action {
 	step := &u.steps[s]
-	counts := &o.counts[step.member]
-	if u.members[step.member].kind == existingRows {
-		counts.inserted++
-		return append(live, newRow{s, noRow})
+	if step.key == keys.None || oldLeft[step.key] == 0 {
+		return notMatched
 	}
-	replaced := &o.replaced[s]
-	replaced.counted = replaced.old != noRow
-	updates := replaced.old
-	if len(live) > 0 {
-		if err := u.checkNewRows(o, step, live); err != nil {
-			o.losses = append(o.losses, stepLoss{s, err})
-			return live
-		}
-		live, updates = u.replaceNewRows(o, s, live)
-	}
-	several := replaced.several || replaced.old != noRow && s < oldUntil
-	if several && u.members[step.member].checksMatches {
+	removed := o.replaced[s].removed
+	if removed > 0 && oldLeft[step.key] > 1 && u.members[step.member].checksMatches {
 		o.amongSeveral = append(o.amongSeveral, s)
 	}
-	if step.stored == noRow || len(live) > 0 || s < oldUntil { // a row that stays takes the place of the step's own
-		return live
+	oldLeft[step.key] -= removed
+	switch {
+	case oldLeft[step.key] > 0: // a row that stays takes the place of the step's own
+		return clauses.Keep
+	case step.stored == noRow:
+		return clauses.Delete
 	}
-	if u.members[step.member].o.UpdateOnly && replaced.old == noRow && replaced.step == noStep {
-		return live
-	}
-	counts.inserted++
-	replaced.inserts = true
-	if replaced.counted {
-		counts.updated++
-	}
-	return append(live, newRow{s, updates})
+	return clauses.Update
 }
 
-// replaceNewRows returns the new rows that step s leaves, and the old row whose place its own row takes, or noRow.
-func (u *upsert) replaceNewRows(o *outcome, s int32, live []newRow) (left []newRow, updates int32) {
-	step := &u.steps[s]
-	counts := &o.counts[step.member]
-	replaced := &o.replaced[s]
-	updates = replaced.old
-	left = slices.DeleteFunc(live, func(r newRow) bool {
-		if u.members[step.member].comparesKeys() {
-			o.newMatches = append(o.newMatches, newMatch{s, r.step})
+// removeNewRow reports whether a step deletes or replaces the row of an earlier one, and notes it if so.
+func (u *upsert) removeNewRow(o *outcome, p *pair, action clauses.Action, t *target) bool {
+	member := u.steps[p.step].member
+	isOwn := u.steps[p.row].member == member
+	if err := u.checkLoss(p, action, t, isOwn); err != nil {
+		o.losses = append(o.losses, stepLoss{p.step, err})
+		return false
+	}
+	if u.members[member].comparesKeys() {
+		o.newMatches = append(o.newMatches, newMatch{p.step, p.row})
+	}
+	if action == clauses.Keep {
+		return false
+	}
+	earlier := &o.replaced[p.row]
+	earlier.isLeft = false
+	earlier.inserts = !isOwn // otherwise both count as one row
+	replaced := &o.replaced[p.step]
+	replaced.step = p.row
+	replaced.origin = earlier.origin
+	replaced.counted = !isOwn || earlier.counted
+	if !isOwn {
+		replaced.removed++
+	}
+	return true
+}
+
+// count sets the counts and the new rows of an outcome.
+func (u *upsert) count(o *outcome) {
+	o.counts = make([]rowCounts, len(u.members))
+	o.newRows = make([]int32, 0, len(u.firstStep))
+	for s, replaced := range o.replaced {
+		counts := &o.counts[u.steps[s].member]
+		counts.deleted += int64(replaced.removed)
+		if replaced.inserts {
+			counts.inserted++
 		}
-		if u.keeps(step, func(c int) place { return u.valueOf(o, r.step, c) }) {
-			return false
+		if replaced.inserts && replaced.counted {
+			counts.updated++
 		}
-		replaced.several = len(live) > 1
-		earlier := &o.replaced[r.step]
-		if u.steps[r.step].member == step.member { // both count as one row
-			counts.inserted, earlier.inserts = counts.inserted-1, false
-			if earlier.counted {
-				counts.updated, replaced.counted = counts.updated-1, true
-			}
-		} else {
-			counts.deleted, replaced.counted = counts.deleted+1, true
+		if replaced.isLeft {
+			o.newRows = append(o.newRows, int32(s))
 		}
-		if updates == noRow {
-			updates = r.updates
+		if replaced.isLeft && replaced.origin != noRow {
+			o.updated++
 		}
-		replaced.step = min(replaced.step, r.step)
-		return true
-	})
-	return left, updates
+	}
 }

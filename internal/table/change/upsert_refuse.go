@@ -4,8 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 )
 
@@ -38,61 +36,6 @@ func (u *upsert) refuse(one *member, loss error) error {
 	defer u.mu.Unlock()
 	if u.refusals[one] == nil {
 		u.refusals[one] = loss
-	}
-	return nil
-}
-
-// checkOldRow checks the steps of a key against a stored row, whose values are at old. A refused step leaves the row
-// to the next one. guarded is the result of guardedValues for the row's batch.
-func (u *upsert) checkOldRow(r *oldRow, old place, guarded []arrow.Array) error {
-	valueOf := func(int) place { return old }
-	first := r.deletedBy
-	r.deletedBy = noStep
-	for s := first; s != noStep; s = u.steps[s].next {
-		step := &u.steps[s]
-		if u.keeps(step, valueOf) {
-			continue
-		}
-		var loss error
-		if !u.deletesRow(step, valueOf) {
-			loss = u.checkLoss(step, func(path fieldPath) value { return value{guarded[path[0]], old.row} })
-		}
-		switch {
-		case loss == nil:
-			r.deletedBy = min(r.deletedBy, s)
-		case r.deletedBy == noStep:
-			if err := u.refuse(u.members[step.member], loss); err != nil {
-				return err
-			}
-		case u.wouldErase != nil:
-			u.mu.Lock()
-			u.wouldErase[s] = loss
-			u.mu.Unlock()
-		}
-	}
-	return nil
-}
-
-// checkNewRows returns an error if a step would erase a value in one of the rows that earlier steps have inserted.
-func (u *upsert) checkNewRows(o *outcome, s *step, live []newRow) error {
-	if len(u.members[s.member].guards) == 0 || s.stored == noRow {
-		return nil
-	}
-	for _, r := range live {
-		valueOf := func(c int) place { return u.valueOf(o, r.step, c) }
-		// An append-only table refuses to replace the row of another member in any case. A delete in the batch only
-		// concerns rows that were there before the batch.
-		isOwn := u.steps[r.step].member == s.member
-		if u.keeps(s, valueOf) || !isOwn && (u.view.appendOnly() || u.deletesRow(s, valueOf)) {
-			continue
-		}
-		columnOf := func(path fieldPath) value {
-			at := u.fieldOf(o, r.step, path)
-			return value{at.column(u.rows.ColumnName(path[0])), at.row}
-		}
-		if err := u.checkLoss(s, columnOf); err != nil {
-			return err
-		}
 	}
 	return nil
 }

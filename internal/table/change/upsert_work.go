@@ -29,7 +29,7 @@ import (
 // An upsert is the [Work] of requests that become one version, for one definition of the table. Each request is one of
 // its members.
 //
-//	prepare   requests ──► members: keys and rows in their stored form ──► steps, chained by key in order of arrival
+//	prepare   requests ──► members: clauses, keys and stored rows ──► steps, chained by key in order of arrival
 //	find      for each row of a file that has a key: which step of its chain deletes it, if any?
 //	settle    play each chain: which new rows are left at its end, and which old row does each of them update?
 //	write     only those rows, to one file for each partition, or to the places of the old rows (place.go)
@@ -38,19 +38,21 @@ type upsert struct {
 	mem        memory.Allocator
 	owned      []interface{ Release() }
 	members    []*member
-	keyNames   []string
 	keyColumns []*schema.Column
 	keys       *keys.Set
 	search     *keys.Search
-	spare      rowsByKey // see borrowRowsByKey
 
 	steps     []step
 	firstStep []int32           // by key; noStep if only refused members have the key
 	rows      arrow.RecordBatch // the stored rows of all members, in order; nil if there are none
-	compared  []string          // columns by which steps decide whether a row stays
-	inherited []string          // columns of replaced rows that are needed after the search, as by rows that inherit
-	guarded   []string          // columns in which a replaced row may have a value that would be erased
 	growth    []action.Action   // that add columns to the table
+
+	mayKeep   bool      // a row of the table may stay although a step has its key
+	waits     bool      // the new rows depend on what the search finds
+	compares  bool      // conditions read values of old rows
+	inherited columnSet // of old rows, that are needed after the search, as by rows that inherit
+	guarded   columnSet // in which a replaced row may have a value that would be erased
+	read      columnSet // these, and the columns of conditions
 
 	outcome *outcome // of the current attempt
 
@@ -68,6 +70,17 @@ type step struct {
 	stored int32 // in upsert.rows; noRow if the step inserts nothing
 	key    int32 // keys.None if no other step can concern the row
 	next   int32 // the next step with this key
+}
+
+// A columnSet has positions of columns in the stored form, in ascending order.
+type columnSet []int
+
+func (s *columnSet) add(columns ...int) {
+	for _, c := range columns {
+		if i, found := slices.BinarySearch(*s, c); !found {
+			*s = slices.Insert(*s, i, c)
+		}
+	}
 }
 
 const (
@@ -88,7 +101,7 @@ func (u *upsert) release() {
 	u.owned = nil
 }
 
-// prepare admits the requests. It only fails if none of them can be carried out.
+// prepare admits the requests, and prepares the search. It only fails if none of them can be carried out.
 func (u *upsert) prepare(requests []*request) error {
 	first := requests[0]
 	u.mem = zeroed.Allocator(first.o.Files.Allocator)
@@ -103,6 +116,24 @@ func (u *upsert) prepare(requests []*request) error {
 	if err := u.addColumns(requests); err != nil {
 		return err
 	}
+	if err := u.admit(requests); err != nil {
+		return err
+	}
+	if len(u.members) > 1 && u.readsUnfinishedValues() {
+		return errAlone
+	}
+	o := keys.SearchOptions{
+		TableID: u.view.Txn.Metadata.ID, Schema: u.view.Schema, Source: u.view.Source, Cache: u.view.table.Cache,
+		Rows: rows.Options{Allocator: u.mem, Zone: u.view.Zone, Limits: u.view.Source.Limits},
+	}
+	o.AwaitsOpens = true
+	o.ReadsRows = len(u.read) > 0 || u.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
+	u.search = keys.NewSearch(u.keys, o)
+	return nil
+}
+
+// admit makes the members and their steps.
+func (u *upsert) admit(requests []*request) error {
 	var total int64
 	for _, r := range requests {
 		total += r.batch.NumRows()
@@ -116,20 +147,7 @@ func (u *upsert) prepare(requests []*request) error {
 		one.refused = host.Guard(one.admit)
 		u.members = append(u.members, one)
 	}
-	if err := u.chainSteps(); err != nil {
-		return err
-	}
-	if len(u.members) > 1 && u.readsUnfinishedValues() {
-		return errAlone
-	}
-	o := keys.SearchOptions{
-		TableID: u.view.Txn.Metadata.ID, Schema: u.view.Schema, Source: u.view.Source, Cache: u.view.table.Cache,
-		Rows: rows.Options{Allocator: u.mem, Zone: u.view.Zone, Limits: u.view.Source.Limits},
-	}
-	o.AwaitsOpens = true
-	o.ReadsRows = len(u.compared)+len(u.inherited)+len(u.guarded) > 0 ||
-		u.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
-	u.search = keys.NewSearch(u.keys, o)
+	u.chainSteps()
 	return u.joinRows()
 }
 
@@ -140,13 +158,12 @@ func (u *upsert) readsUnfinishedValues() bool {
 		return one.hasDrafts() && len(one.computed) > 0
 	})
 	keepsFields := slices.ContainsFunc(u.members, (*member).keepsFields)
-	return computes && len(u.compared) > 0 || keepsFields && len(u.compared)+len(u.guarded) > 0
+	return computes && u.compares || keepsFields && (u.compares || len(u.guarded) > 0)
 }
 
 // findKeyColumns looks up the key columns of a request.
 func (u *upsert) findKeyColumns(r *request) error {
-	u.keyNames = r.o.Keys
-	for _, name := range u.keyNames {
+	for _, name := range r.o.Keys {
 		c, err := u.view.Schema.Lookup(name)
 		if err != nil {
 			if _, lacking := columnOf(r.batch, name); lacking != nil {
@@ -186,7 +203,7 @@ func (u *upsert) addColumns(requests []*request) error {
 }
 
 // chainSteps makes a step of each row that counts, and links the steps of each key.
-func (u *upsert) chainSteps() error {
+func (u *upsert) chainSteps() {
 	rows := 0
 	for _, one := range u.members {
 		rows += len(one.counting)
@@ -197,15 +214,8 @@ func (u *upsert) chainSteps() error {
 		if one.refused != nil || len(one.counting) == 0 {
 			continue
 		}
-		if one.kind == existingRows {
-			values, err := one.keyValues(one.stored)
-			if err != nil {
-				return err
-			}
-			one.keyOf = u.keys.Find(values)
-		}
 		for _, row := range one.counting {
-			s := step{member: int32(i), row: row, stored: noRow, key: one.keyOf[row]}
+			s := step{member: int32(i), row: row, stored: noRow, key: one.keyOf[row], next: noStep}
 			if !one.deletes(int(row)) {
 				s.stored = stored
 				stored++
@@ -213,33 +223,39 @@ func (u *upsert) chainSteps() error {
 			u.steps = append(u.steps, s)
 		}
 		one.counting = nil
-		u.noteCompared(one)
-		u.noteInherited(one)
-		u.noteGuarded(one)
+		u.noteNeeds(one)
 	}
-	u.firstStep = u.borrowRowsByKey() // no member needs the list any more
-	for key := range u.firstStep {
-		u.firstStep[key] = noStep
-	}
+	u.firstStep = slices.Repeat([]int32{noStep}, u.keys.Len())
 	for i := len(u.steps) - 1; i >= 0; i-- {
 		if s := &u.steps[i]; s.key != keys.None {
 			s.next, u.firstStep[s.key] = u.firstStep[s.key], int32(i)
 		}
 	}
-	return nil
 }
 
-// noteCompared notes the columns that a member needs of old rows.
-func (u *upsert) noteCompared(one *member) {
-	if one.o.KeepNewer && !slices.Contains(u.compared, one.orderField) {
-		u.compared = append(u.compared, one.orderField)
+// noteNeeds notes what a member needs of old rows.
+func (u *upsert) noteNeeds(one *member) {
+	u.mayKeep = u.mayKeep || one.mayKeep()
+	updatesOnly := one.stored != nil && len(one.notMatched) == 0
+	u.waits = u.waits || one.mayKeep() || updatesOnly || one.hasDrafts()
+	u.compares = u.compares || len(one.compared) > 0
+	for _, name := range one.generating {
+		u.inherited.add(u.view.Files.ArrowSchema().FieldIndices(name)[0])
 	}
-	if all := u.view.Files.ArrowSchema(); one.o.KeepUnchanged && len(u.compared) < all.NumFields() {
-		u.compared = nil
-		for _, f := range all.Fields() {
-			u.compared = append(u.compared, f.Name)
+	for _, g := range one.kept {
+		u.inherited.add(g.position)
+	}
+	if one.comparesKeys() {
+		for _, other := range one.otherKeys {
+			u.inherited.add(other.position)
 		}
 	}
+	if one.stored != nil { // otherwise it only deletes
+		for _, g := range one.guards {
+			u.guarded.add(g.at[0])
+		}
+	}
+	u.read.add(slices.Concat(one.compared, u.inherited, u.guarded)...)
 }
 
 // joinRows puts the stored rows of all members in one batch.
@@ -280,18 +296,13 @@ func (u *upsert) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, er
 
 // readsOldRows reports whether the rows to write depend on the values or the ids of rows of the table.
 func (u *upsert) readsOldRows() bool {
-	return len(u.compared)+len(u.inherited) > 0 || u.view.tracksRows() && u.rows != nil
-}
-
-// mayKeepRows reports whether a row of the table may stay although a step has its key.
-func (u *upsert) mayKeepRows() bool {
-	return len(u.compared) > 0 || slices.ContainsFunc(u.members, func(one *member) bool { return one.o.InsertOnly })
+	return u.compares || len(u.inherited) > 0 || u.view.tracksRows() && u.rows != nil
 }
 
 // work returns the work that carries out the upsert.
 func (u *upsert) work() Work {
 	var equal []string
-	for _, name := range u.keyNames {
+	for _, name := range u.members[0].o.Keys {
 		name = schema.QuoteName(name)
 		equal = append(equal, fmt.Sprintf("(t.%s = s.%s)", name, name))
 	}
@@ -303,7 +314,7 @@ func (u *upsert) work() Work {
 		Find:       u.find,
 
 		keepsRowIDs: true, fixedReads: true, settle: u.settle, changeData: u.changeData,
-		findRow: finderOf(u.search), marksRowsRead: !u.mayKeepRows(),
+		findRow: finderOf(u.search), marksRowsRead: !u.mayKeep,
 	}
 	if len(u.steps) == 0 {
 		w.Reads = nil
@@ -314,26 +325,28 @@ func (u *upsert) work() Work {
 		}
 		w.members++
 		w.Actions = append(append(w.Actions, one.o.Actions...), u.growth...) // only a sole member adds columns
-		if one.kind != deleteKeys {
+		if !one.onlyKeys {
 			w.Operation, w.Metrics = "MERGE", u.metrics
 			w.Parameters["matchedPredicates"] = `[{"actionType":"update"}]`
-			if len(u.members) == 1 && one.o.InsertOnly {
+			if len(u.members) == 1 && len(one.matched) == 0 {
 				w.Parameters["matchedPredicates"] = `[]`
 			}
 			w.Parameters["notMatchedPredicates"] = `[{"actionType":"insert"}]`
-			if len(u.members) == 1 && one.o.UpdateOnly {
+			if len(u.members) == 1 && len(one.notMatched) == 0 {
 				w.Parameters["notMatchedPredicates"] = `[]`
 			}
 			w.Parameters["notMatchedBySourcePredicates"] = `[]`
 		}
 	}
-	updatesOnly := slices.ContainsFunc(u.members, func(one *member) bool { return one.o.UpdateOnly })
-	hasDrafts := slices.ContainsFunc(u.members, (*member).hasDrafts) // which must never be written as they are
-	if u.readsOldRows() || u.mayKeepRows() || updatesOnly || hasDrafts {
+	if u.waits || u.readsOldRows() {
 		w.Rest = u.writeRest
 	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
 		w.Insert = func(_ context.Context, _ *View, write batchSink) error {
-			return u.write(u.play(foundRows{}), write)
+			o, err := u.play(foundRows{})
+			if err != nil {
+				return err
+			}
+			return u.write(o, write)
 		}
 	}
 	if u.mayPlace() {
@@ -352,7 +365,7 @@ func (u *upsert) writeRest(_ context.Context, _ *View, _ []File, write batchSink
 func (u *upsert) write(o *outcome, write batchSink) error {
 	list := o.newRows
 	if o.placed != nil {
-		list = slices.DeleteFunc(slices.Clone(list), func(r newRow) bool { return o.placed[r.step] })
+		list = slices.DeleteFunc(slices.Clone(list), func(s int32) bool { return o.placed[s] })
 	}
 	if len(list) == 0 {
 		return nil
@@ -363,13 +376,13 @@ func (u *upsert) write(o *outcome, write batchSink) error {
 	}
 	result := &datafile.Rows{RecordBatch: batch}
 	defer result.Release()
-	inheritsID := func(r newRow) bool { return r.updates != noRow && o.old.at(r.updates).hasID }
+	inheritsID := func(s int32) bool { return o.replaced[s].origin != noRow && o.old.ids[o.replaced[s].origin] != noID }
 	if u.view.tracksRows() && slices.ContainsFunc(list, inheritsID) {
 		ids := array.NewInt64Builder(u.mem)
 		defer ids.Release()
-		for _, r := range list {
-			if inheritsID(r) {
-				ids.Append(o.old.at(r.updates).id)
+		for _, s := range list {
+			if inheritsID(s) {
+				ids.Append(o.old.ids[o.replaced[s].origin])
 			} else {
 				ids.AppendNull()
 			}
@@ -379,11 +392,11 @@ func (u *upsert) write(o *outcome, write batchSink) error {
 	return write(result)
 }
 
-// take returns the values of new rows.
-func (u *upsert) take(o *outcome, list []newRow) (arrow.RecordBatch, error) {
-	positions := make([]int, len(list))
-	for i, r := range list {
-		positions[i] = u.position(o, r.step)
+// take returns the rows of some steps.
+func (u *upsert) take(o *outcome, steps []int32) (arrow.RecordBatch, error) {
+	positions := make([]int, len(steps))
+	for i, s := range steps {
+		positions[i] = u.position(o, s)
 	}
 	return takeRows(o.rows, positions, u.mem)
 }
@@ -399,14 +412,14 @@ func (u *upsert) position(o *outcome, step int32) int {
 // changeData writes the net effect of the upsert. Readers can't order the changes of one version, so a row that one
 // member wrote and a later one replaced doesn't appear.
 func (u *upsert) changeData(ctx context.Context, files []File, feed *feedWriter) error {
-	newRows := map[string][]newRow{}
+	newRows := map[string][]int32{}
 	updated := make([]bool, u.outcome.old.len)
-	for _, r := range u.outcome.newRows {
-		if r.updates == noRow {
-			newRows[typeInsert] = append(newRows[typeInsert], r)
+	for _, s := range u.outcome.newRows {
+		if old := u.outcome.replaced[s].origin; old == noRow {
+			newRows[typeInsert] = append(newRows[typeInsert], s)
 		} else {
-			newRows[typePostimage] = append(newRows[typePostimage], r)
-			updated[r.updates] = true
+			newRows[typePostimage] = append(newRows[typePostimage], s)
+			updated[old] = true
 		}
 	}
 	var sources []feedSource

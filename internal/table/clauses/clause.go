@@ -1,6 +1,8 @@
 package clauses
 
 import (
+	"slices"
+
 	"github.com/deltaskip/deltaskip/internal/kernel/bitset"
 	"github.com/deltaskip/deltaskip/internal/table/assign"
 )
@@ -50,4 +52,23 @@ func (l List) Decide(p *Pairs) (chosen [][]uint64, err error) {
 		}
 	}
 	return chosen, nil
+}
+
+// Actions is like Decide, but returns the action for each pair, or Keep if no clause holds. It reuses dst.
+func (l List) Actions(dst []Action, p *Pairs) ([]Action, error) {
+	dst = slices.Grow(dst[:0], p.Len())[:p.Len()]
+	clear(dst)
+	if len(l) > 0 && l[0].When == nil { // the usual upsert gets here for each of its calls, so this allocates nothing
+		for i := range dst {
+			dst[i] = l[0].Action
+		}
+		return dst, nil
+	}
+	chosen, err := l.Decide(p)
+	for c, pairs := range chosen {
+		for i := range bitset.Each(pairs) {
+			dst[i] = l[c].Action
+		}
+	}
+	return dst, err
 }

@@ -14,6 +14,11 @@ import (
 type Pairs struct {
 	Target, Source assign.Selection
 	sourceName     string // of the struct that stands for the source in expressions
+
+	// Locate stands in for Target in an upsert, whose conditions are no SQL. It returns where the target row of a pair
+	// has a column or a field, given by positions in the stored form. Such a row may be in no batch yet, because it
+	// inherits values from others.
+	Locate func(pair int, path []int) (values arrow.Array, row int)
 }
 
 // Len returns the number of pairs.
