@@ -105,11 +105,13 @@ func (t *Table) UpdateExprWith(
 
 // change carries out work that the command describes, such as a deletion that is limited to the rows that a user has
 // confirmed. It handles conflicts and errors like [Table.DeleteWith].
-func (t *Table) change(ctx context.Context, w change.Work, o ChangeOptions) (ChangeResult, error) {
-	return t.observeChange(ctx, strings.ToLower(w.Operation), func(ctx context.Context) (_ ChangeResult, err error) {
+func (t *Table) change(ctx context.Context, w change.ByPredicate, o ChangeOptions) (ChangeResult, error) {
+	return t.observeChange(ctx, strings.ToLower(w.Operation()), func(ctx context.Context) (_ ChangeResult, err error) {
 		ctx, explain := t.track(ctx)
 		defer explain(&err)
-		return change.Run(ctx, change.On(t.live), w, o)
+		numbers := t.live.Batches()
+		result, err := change.Run(ctx, change.On(t.live), w, o)
+		return result, numbers.Answer(ctx, o.Actions, err)
 	})
 }
 

@@ -246,24 +246,24 @@ func (b *bundle) rerun(ctx context.Context, c *call) {
 }
 
 // work returns the net effect of the members, and what the table's history says about it.
-func (b *bundle) work(ctx context.Context) (Work, error) {
+func (b *bundle) work(ctx context.Context) (*effect, error) {
 	x := b.x
-	w, err := workOf(ctx, x.view, b.writes, b.reads)
+	w, err := newEffect(ctx, x.view, b.writes, b.reads)
 	if err != nil {
-		return Work{}, err
+		return nil, err
 	}
 	var statements []*statement
+	members := 0
 	for _, c := range b.members {
 		if c.t.tx.refusal != nil {
 			continue
 		}
-		w.members++
+		members++
 		if c.t.statement != nil {
 			statements = append(statements, c.t.statement)
 		}
 	}
-	removed, _ := b.writes.Net()
-	return w.asTransaction(x.view.Txn.Metadata, len(removed) > 0).withStatements(x.view, statements)
+	return w, w.describe(members, statements)
 }
 
 // write writes and commits the net effect of the members. If they undo each other, the version has no files. It still
@@ -283,12 +283,14 @@ func (b *bundle) write(ctx context.Context) (err error) {
 		return nil
 	}
 	ctx = host.OnBehalfOf(ctx, b.members[0].ctx) // the bundle's first call may have been sent back
-	if x.work, err = b.work(ctx); err != nil {
+	w, err := b.work(ctx)
+	if err != nil {
 		return err
 	}
+	x.setWork(w)
 	var files []File
-	if len(x.work.Reads) > 0 {
-		if files, err = x.table.FilesAt(ctx, txn, x.work.Reads...); err != nil {
+	if len(x.plan.reads) > 0 {
+		if files, err = x.table.FilesAt(ctx, txn, x.plan.reads...); err != nil {
 			return err
 		}
 	}
@@ -300,7 +302,7 @@ func (b *bundle) write(ctx context.Context) (err error) {
 	}
 	own := *txn // functions that take too long still read txn
 	own.Actions = append(x.actions(files), actions...)
-	own.Reads, own.FindRow, own.MarksRowsRead = x.work.Reads, x.work.findRow, x.work.marksRowsRead
+	own.Reads, own.FindRow, own.MarksRowsRead = x.plan.reads, x.plan.findRow, x.plan.marksRowsRead
 	for _, f := range files {
 		own.ReadFiles = append(own.ReadFiles, readFileOf(f))
 	}

@@ -9,21 +9,12 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/delta/marks"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/log/storedadds"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/vectorized"
 )
-
-// DryRun returns work that searches the newest version part by part, and commits nothing. Its memory doesn't grow with
-// the number of files. w must come from [OwnDeletion]. The dry run fails if the table would refuse to remove the files,
-// or if their actions exceed the limit of a commit.
-func DryRun(w Work, trial Trial) Work {
-	w.trial = trial
-	return w
-}
 
 // A Trial is told what a real run would do.
 type Trial interface {
@@ -71,24 +62,25 @@ func (f TriedFile) markingActions(now int64) (*action.Remove, *action.Add) {
 	return marks.Actions(f.Add, vector, f.LiveRows+deletedRows(f.File), now)
 }
 
-// A dryRun is one attempt of [DryRun].
+// A dryRun is one attempt of a [Deletion] with a trial.
 //
 //	columns of adds ──┬── the log decides that the file goes whole ──┬──► Trial, and the checks of a commit
-//	                  └── whole adds ──► Find ───────────────────────┘
+//	                  └── whole adds ──► find ───────────────────────┘
 type dryRun struct {
 	*execution
+	trial Trial
 	size  *live.CommitSize
 	parts int // that were searched
 
 	mu    sync.Mutex
-	found map[action.Key]TriedFile // by Find, in the current part
+	found map[action.Key]TriedFile // by the search, in the current part
 
 	adds  []action.Add // scratch
 	files []TriedFile  // scratch
 }
 
 // try is the attempt of a dry run.
-func (x *execution) try(ctx context.Context) error {
+func (x *execution) try(ctx context.Context, trial Trial) error {
 	txn, _, err := x.beginReading(ctx)
 	if err != nil {
 		return err
@@ -100,9 +92,9 @@ func (x *execution) try(ctx context.Context) error {
 		return err
 	}
 	x.result.Version = txn.ReadVersion
-	d := &dryRun{execution: x, found: map[action.Key]TriedFile{}}
-	x.work.Find = d.sparing(x.work.Find)
-	return x.table.SiftFor(ctx, txn, x.work.Reads, fileindex.Sieve{
+	d := &dryRun{execution: x, trial: trial, found: map[action.Key]TriedFile{}}
+	x.work = sparing{x.work, d}
+	return x.table.SiftFor(ctx, txn, x.plan.reads, fileindex.Sieve{
 		Fields: storedadds.ReaderFields | storedadds.Tags | storedadds.Rows,
 		Reset:  d.reset,
 		Settle: func(b *fileindex.Batch) ([]int, error) { return d.settle(ctx, b) },
@@ -112,13 +104,13 @@ func (x *execution) try(ctx context.Context) error {
 
 func (d *dryRun) reset() {
 	d.size = d.table.NewCommitSize()
-	d.work.trial.Begin(d.view)
+	d.trial.Begin(d.view)
 }
 
 // settle reports the files that a real run would remove without opening them, and returns the others. As in
 // [View.confirmAll] and [View.fileRows], only partition values prove a match, and only a plausible count is used.
 func (d *dryRun) settle(ctx context.Context, b *fileindex.Batch) (unsettled []int, _ error) {
-	where, err := d.view.compile(d.work.Reads[0])
+	where, err := d.view.compile(d.plan.reads[0])
 	if err != nil {
 		return nil, err
 	}
@@ -137,19 +129,22 @@ func (d *dryRun) settle(ctx context.Context, b *fileindex.Batch) (unsettled []in
 	return unsettled, d.report(ctx, d.files)
 }
 
-// sparing returns a Find that notes the rows that another one marks, and marks none.
-func (d *dryRun) sparing(find finder) finder {
-	return func(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
-		marks, err := find(ctx, v, f, nil)
-		if err != nil {
-			return Marks{}, err
-		}
-		tried, err := TryFile(ctx, v, f, marks)
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.found[f.Key()] = tried
+// sparing is work that tells a dry run the rows which another one marks, and marks none.
+type sparing struct {
+	Work
+	run *dryRun
+}
+
+func (s sparing) find(ctx context.Context, v *View, f File, _ *replacementBuffer) (Marks, error) {
+	marks, err := s.Work.find(ctx, v, f, nil)
+	if err != nil {
 		return Marks{}, err
 	}
+	tried, err := TryFile(ctx, v, f, marks)
+	s.run.mu.Lock()
+	defer s.run.mu.Unlock()
+	s.run.found[f.Key()] = tried
+	return Marks{}, err
 }
 
 // searchPart searches files as a real run does, and reports each file that would lose rows.
@@ -181,7 +176,7 @@ func (d *dryRun) report(ctx context.Context, files []TriedFile) error {
 	if len(files) == 0 {
 		return nil
 	}
-	if err := d.work.trial.Visit(ctx, d.view, files); err != nil {
+	if err := d.trial.Visit(ctx, d.view, files); err != nil {
 		return err
 	}
 	together := checkedTogether
@@ -224,5 +219,5 @@ func (d *dryRun) check(ctx context.Context, files []TriedFile) error {
 }
 
 func (d *dryRun) checkRemoves(ctx context.Context) error {
-	return d.table.CheckRemoves(ctx, d.view.Txn, d.work.Reads)
+	return d.table.CheckRemoves(ctx, d.view.Txn, d.plan.reads)
 }

@@ -52,11 +52,11 @@ type fileEdit struct {
 	common       *commonFiles     // together with those of other edits, if memory ran out
 }
 
-// editFile calls Find for a file, and prepares what it asks for.
+// editFile calls find for a file, and prepares what it asks for.
 func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 	replacements := &replacementBuffer{x: x, ctx: ctx}
 	defer replacements.abort()
-	marks, err := x.find(ctx, f, replacements)
+	marks, err := x.work.find(ctx, x.view, f, replacements)
 	if err != nil {
 		return nil, err
 	}
@@ -78,14 +78,6 @@ func (x *execution) editFile(ctx context.Context, f File) (*fileEdit, error) {
 		return nil, filename.Wrap("reading", f.Path, err)
 	}
 	return e, x.addEdit(ctx, e)
-}
-
-// find returns the rows to delete from a file, and collects those that take their place.
-func (x *execution) find(ctx context.Context, f File, replacements *replacementBuffer) (Marks, error) {
-	if x.work.update != nil {
-		return x.work.update.find(ctx, x.view, f, replacements)
-	}
-	return x.work.Find(ctx, x.view, f, replacements.add)
 }
 
 // decide decides the outcome for a file.

@@ -52,9 +52,9 @@ func (x *execution) writeChangeData(ctx context.Context, files []File) error {
 		writing: semaphore.NewWeighted(1),
 	}
 	defer feed.files.Abort()
-	write := x.work.changeData
-	if write == nil {
-		write = x.changeDataOfFiles
+	write := x.changeDataOfFiles
+	if own, ok := x.work.(changeWriter); ok {
+		write = own.changeData
 	}
 	if err := write(ctx, files, feed); err != nil {
 		return fmt.Errorf("writing change data: %w", err)

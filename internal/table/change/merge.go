@@ -125,17 +125,17 @@ func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
 	x.dry = c.DryRun
 	x.small = c.source.NumRows() <= maxCallRows
 	var w *mergeWork
-	x.plan = func(v *View) (Work, error) {
+	x.workFor = func(v *View) (Work, error) {
 		existing := v.Schema
 		growth, err := c.addColumns(v)
 		if err != nil {
-			return Work{}, err
+			return nil, err
 		}
 		if err := c.compile(v, existing); err != nil {
-			return Work{}, err
+			return nil, err
 		}
-		w = newMergeWork(c, x, v)
-		return w.work(growth), nil
+		w = newMergeWork(c, x, v, growth)
+		return w, nil
 	}
 	result, err := x.run(ctx, x.attempt)
 	switch {

@@ -42,14 +42,13 @@ func (c mergeCounts) result() Result {
 	return Result{RowsInserted: c.inserted, RowsReplaced: updated, RowsDeleted: updated + deleted}
 }
 
-// metrics implements [Work].Metrics.
-func (w *mergeWork) metrics(r *Result) map[string]int64 {
-	metrics := rowMetrics(r, w.source.NumRows())
-	metrics["numTargetRowsMatchedUpdated"] = w.total.matched.updated
-	metrics["numTargetRowsMatchedDeleted"] = w.total.matched.deleted
-	metrics["numTargetRowsNotMatchedBySourceUpdated"] = w.total.bySource.updated
-	metrics["numTargetRowsNotMatchedBySourceDeleted"] = w.total.bySource.deleted
-	return metrics
+func (w *mergeWork) history() history {
+	return mergeHistory(w.parameters(), w.source.NumRows()).with(map[string]int64{
+		"numTargetRowsMatchedUpdated":            w.total.matched.updated,
+		"numTargetRowsMatchedDeleted":            w.total.matched.deleted,
+		"numTargetRowsNotMatchedBySourceUpdated": w.total.bySource.updated,
+		"numTargetRowsNotMatchedBySourceDeleted": w.total.bySource.deleted,
+	})
 }
 
 // parameters returns the operationParameters, by Spark's names.

@@ -28,9 +28,11 @@ import (
 //
 // Only the matches of a file outlast them. So after a conflict, the files that nobody has changed aren't read again.
 type mergeWork struct {
+	noSteps
 	*MergeCall
 	x      *execution
-	search *keys.Search // nil unless the keys of ON are columns
+	growth []action.Action // that add columns to the table
+	search *keys.Search    // nil unless the keys of ON are columns
 
 	mu    sync.Mutex // guards files
 	files map[action.Key]mergedFile
@@ -43,8 +45,8 @@ type mergedFile struct {
 	counts  mergeCounts
 }
 
-func newMergeWork(c *MergeCall, x *execution, v *View) *mergeWork {
-	w := &mergeWork{MergeCall: c, x: x, files: map[action.Key]mergedFile{}}
+func newMergeWork(c *MergeCall, x *execution, v *View, growth []action.Action) *mergeWork {
+	w := &mergeWork{MergeCall: c, x: x, growth: growth, files: map[action.Key]mergedFile{}}
 	if m := c.compiled; m.Keys != nil && m.MayMatch != nil {
 		w.search = keys.NewSearch(m.Keys, keys.SearchOptions{
 			TableID: v.Txn.Metadata.ID, Schema: v.Schema, Source: v.Source, Cache: v.table.Cache, Rows: v.rowOptions(),
@@ -54,29 +56,28 @@ func newMergeWork(c *MergeCall, x *execution, v *View) *mergeWork {
 	return w
 }
 
-// work returns the work. growth are the actions that add columns.
-func (w *mergeWork) work(growth []action.Action) Work {
+func (w *mergeWork) plan() plan {
 	m := w.compiled
-	work := Work{
-		Operation: "MERGE", Parameters: w.parameters(), Metrics: w.metrics, Rest: w.insertRest,
-
-		update: w, keepsRowIDs: true, fixedReads: true,
-	}
+	p := plan{updates: true}
 	if !w.DryRun {
-		work.Actions = growth
+		p.actions = w.growth
 	}
 	if m.MayBeChanged != nil {
-		work.Reads = append(work.Reads, conflict.Read{Expr: m.MayBeChanged})
+		p.reads = append(p.reads, conflict.Read{Expr: m.MayBeChanged})
 	} else if w.search != nil {
-		work.findRow = finderOf(w.search)
+		p.findRow = finderOf(w.search)
 	}
 	if m.MayMatch != nil {
-		work.Reads = append(work.Reads, conflict.Read{Expr: m.MayMatch})
+		p.reads = append(p.reads, conflict.Read{Expr: m.MayMatch})
 	}
-	if w.Confirm != nil {
-		work.confirm = func(r Result, _ []File) error { return w.Confirm(r) }
+	return p
+}
+
+func (w *mergeWork) confirm(r Result, _ []File) error {
+	if w.Confirm == nil {
+		return nil
 	}
-	return work
+	return w.Confirm(r)
 }
 
 // fileChanges are the decisions about one file.
@@ -86,7 +87,6 @@ type fileChanges struct {
 	updates          rowUpdates
 }
 
-// find implements [updater].
 func (w *mergeWork) find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error) {
 	candidates, fileRows, err := w.candidates(ctx, v, f)
 	if err != nil {
@@ -134,7 +134,7 @@ func (noReplacements) awaitRoom(context.Context) error { return nil }
 // candidates returns the live rows of a file that the reads may cover, in ascending order. Only rows from the search of
 // keys have a key. If there are any, it also returns the number of rows in the file's footer.
 func (w *mergeWork) candidates(ctx context.Context, v *View, f File) (found []keys.Match, fileRows int64, err error) {
-	reads := w.x.work.Reads
+	reads := w.x.plan.reads
 	if w.search != nil {
 		if found, fileRows, err = w.search.Live(ctx, f.Add); err != nil {
 			return nil, 0, err
@@ -248,7 +248,6 @@ func (w *mergeWork) decideBatch(
 	return nil
 }
 
-// insertRest implements [Work].Rest.
 func (w *mergeWork) insertRest(ctx context.Context, v *View, files []File, write batchSink) error {
 	w.total = mergeCounts{}
 	for _, f := range files {

@@ -32,8 +32,8 @@ type output struct {
 	// replacements are the files that were written for buffered at the end of an attempt. The rows stay in memory, so
 	// that a conflict only costs writing these files again.
 	replacements commonFiles
-	inserted     insertedFiles // by Work.Insert
-	rest         insertedFiles // by Work.Rest
+	inserted     insertedFiles // by insertEarly
+	rest         insertedFiles // by insertRest
 	changeData   []*action.Add
 	vectorFiles  []string // names of all files of deletion vectors that were written
 
@@ -43,7 +43,7 @@ type output struct {
 	protectedVectors map[string]bool
 }
 
-// insertedFiles are the data files of Work.Insert or Work.Rest.
+// insertedFiles are the data files with new rows.
 type insertedFiles struct {
 	written bool
 	files   []*action.Add
@@ -52,27 +52,21 @@ type insertedFiles struct {
 
 // insertedFiles returns the data files whose rows are inserted, rather than replacements or copies.
 func (x *execution) insertedFiles() []*action.Add {
-	return slices.Concat(x.work.loaded.files, x.inserted.files, x.rest.files)
+	return slices.Concat(x.plan.loaded.files, x.inserted.files, x.rest.files)
 }
 
-// writeInserted calls Work.Insert, unless an earlier attempt has, or the rows wait for their places.
+// writeInserted writes the rows that don't depend on the search, unless an earlier attempt has.
 func (x *execution) writeInserted(ctx context.Context) (err error) {
-	if x.work.Insert != nil && !x.inserted.written && !x.placing {
-		x.inserted, err = x.insert(ctx, func(write batchSink) error { return x.work.Insert(ctx, x.view, write) })
+	if !x.inserted.written {
+		x.inserted, err = x.insert(ctx, func(write batchSink) error { return x.work.insertEarly(ctx, x.view, write) })
 	}
 	return err
 }
 
-// writeRest calls Work.Rest, or writes the new rows that got no place.
+// writeRest writes the other new rows, for each attempt.
 func (x *execution) writeRest(ctx context.Context, files []File) (err error) {
-	rest := x.work.Rest
-	if x.placing {
-		rest = x.work.placer.writeRest
-	}
-	if rest != nil {
-		x.discard(x.rest.files)
-		x.rest, err = x.insert(ctx, func(write batchSink) error { return rest(ctx, x.view, files, write) })
-	}
+	x.discard(x.rest.files)
+	x.rest, err = x.insert(ctx, func(write batchSink) error { return x.work.insertRest(ctx, x.view, files, write) })
 	return err
 }
 

@@ -60,25 +60,20 @@ func Overwrite(
 	x := newExecution(t, Options{
 		Actions: o.Actions, Files: o.Files, Budget: o.Budget, Progress: o.Progress, UserMetadata: o.UserMetadata,
 	})
-	x.plan = func(v *View) (Work, error) {
+	w.confirms = func(r Result, files []File) error { return w.refusalOf(ctx, x, r, files) }
+	x.workFor = func(v *View) (Work, error) {
 		if err := v.checkSameColumns(x.first); err != nil {
-			return Work{}, err
+			return nil, err
 		}
 		w.checked = x.first
-		work, err := w.plan(ctx, v)
+		err := w.prepare(ctx, v)
 		if t.sandbox != nil {
 			w.checked, err = t.sandbox.x.overwrites.check(v, w.text, w.rows.SawRows, err)
 		}
 		if err != nil {
-			return Work{}, err
+			return nil, err
 		}
-		work.confirm = func(r Result, files []File) error {
-			if w.refusal = w.confirm(ctx, x, r, files); w.refusal != nil {
-				return errNotConfirmed
-			}
-			return nil
-		}
-		return work, x.poll(ctx) // the stream may have taken hours
+		return w, x.poll(ctx) // the stream may have taken hours
 	}
 	x.once = true // rows that an old definition refuses can't be read again
 	return x.run(ctx, x.attempt)
@@ -86,6 +81,10 @@ func Overwrite(
 
 // An overwrite is a delete whose commit also has new rows.
 type overwrite struct {
+	Deletion
+	parameters map[string]string
+	confirms   func(Result, []File) error
+
 	o     OverwriteOptions
 	where predicate.Expr // nil without o.Where
 	text  string         // of where, with the values of its parameters
@@ -101,13 +100,20 @@ type overwrite struct {
 // errNotConfirmed stands for the refusal until Overwrite returns.
 var errNotConfirmed = errors.New("the overwrite was not confirmed")
 
-// confirm decides whether an attempt may commit. The caller's Confirm comes last, because it may ask a person.
-func (w *overwrite) confirm(ctx context.Context, x *execution, r Result, files []File) error {
+func (w *overwrite) confirm(r Result, files []File) error {
+	if w.refusal = w.confirms(r, files); w.refusal != nil {
+		return errNotConfirmed
+	}
+	return nil
+}
+
+// refusalOf decides whether an attempt may commit. The caller's Confirm comes last, because it may ask a person.
+func (w *overwrite) refusalOf(ctx context.Context, x *execution, r Result, files []File) error {
 	if err := CheckEmptyStream(w.o, r); err != nil {
 		return err
 	}
 	if w.checked != nil && !w.o.ReplaceConcurrent {
-		if err := x.checkSameRows(ctx, w.checked, x.work.Reads[0], files); err != nil {
+		if err := x.checkSameRows(ctx, w.checked, w.read, files); err != nil {
 			return err
 		}
 		w.checked = x.view.Txn // so a later attempt compares only what is new
@@ -170,55 +176,51 @@ func (w *overwrite) check(v *View) error {
 	return nil
 }
 
-// plan writes the new rows for the table's definition, and returns the work that deletes the old ones.
-func (w *overwrite) plan(ctx context.Context, v *View) (Work, error) {
+// prepare writes the new rows for the table's definition, and finds the predicate of the old ones.
+func (w *overwrite) prepare(ctx context.Context, v *View) error {
 	if err := w.check(v); err != nil {
-		return Work{}, err
+		return err
 	}
 	if err := w.rows.WriteFor(ctx, v.definition); err != nil {
-		return Work{}, err
+		return err
 	}
 	if w.rows.Actions() != nil {
 		if err := v.define(w.rows.Grown); err != nil {
-			return Work{}, err
+			return err
 		}
 	}
-	read := conflict.Read{SQL: "true"}
-	parameters := map[string]string{"mode": "Overwrite", "partitionBy": operation.List(v.Schema.PartitionColumns...)}
+	w.read = conflict.Read{SQL: "true"}
+	w.parameters = map[string]string{"mode": "Overwrite", "partitionBy": operation.List(v.Schema.PartitionColumns...)}
 	switch {
 	case w.where != nil:
-		read, parameters["predicate"] = conflict.Read{Expr: w.where}, w.text
+		w.read, w.parameters["predicate"] = conflict.Read{Expr: w.where}, w.text
 	case w.o.Partitions:
 		where, err := inPartitions(v.Schema, v.Schema.PartitionColumns, w.rows.Adds)
 		if err != nil {
-			return Work{}, err
+			return err
 		}
-		read, parameters["isDynamicPartitionOverwrite"] = conflict.Read{Expr: where}, "true"
+		w.read, w.parameters["isDynamicPartitionOverwrite"] = conflict.Read{Expr: where}, "true"
 	}
-	work := OwnDeletion(read)
-	work.Operation = "WRITE"
-	work.Parameters = parameters
-	work.Metrics = nil
-	work.Actions = w.rows.Actions()
-	work.loaded = insertedFiles{files: w.rows.Adds, rows: w.rows.Rows}
-	work.allMetrics = func(usual map[string]int64, r *Result) map[string]int64 {
-		m := writeMetrics(usual, r)
-		m["numRemovedFiles"], m["numRemovedBytes"] = usual["numRemovedFiles"], usual["numRemovedBytes"]
+	return nil
+}
+
+func (w *overwrite) plan() plan {
+	return plan{
+		reads: []conflict.Read{w.read}, byPredicate: true,
+		actions: w.rows.Actions(), loaded: insertedFiles{files: w.rows.Adds, rows: w.rows.Rows},
+	}
+}
+
+func (w *overwrite) history() history {
+	return history{"WRITE", w.parameters, func(ofFiles map[string]int64, r *Result) map[string]int64 {
+		m := writeMetrics(ofFiles, r)
+		m["numRemovedFiles"], m["numRemovedBytes"] = ofFiles["numRemovedFiles"], ofFiles["numRemovedBytes"]
 		if w.where != nil {
-			m["numAddedChangeFiles"] = usual["numAddedChangeFiles"]
+			m["numAddedChangeFiles"] = ofFiles["numAddedChangeFiles"]
 			m["numDeletedRows"], m["numCopiedRows"] = r.RowsDeleted, r.RowsCopied
 		}
 		return m
-	}
-	return work, nil
-}
-
-// writeMetrics returns the operationMetrics that every WRITE has.
-func writeMetrics(usual map[string]int64, r *Result) map[string]int64 {
-	return map[string]int64{
-		"numFiles": usual["numAddedFiles"], "numOutputBytes": usual["numAddedBytes"],
-		"numOutputRows": r.RowsInserted + r.RowsCopied,
-	}
+	}}
 }
 
 // inPartitions returns a predicate that is TRUE for exactly the values that new files have in some partition columns,

@@ -77,7 +77,7 @@ type callMemory struct {
 	reading *budget.Gate // of the files whose whole rows are decoded
 }
 
-// memoryKey finds the callMemory in a context. The signature of [Work].Find has no other place for it.
+// memoryKey finds the callMemory in a context. A Setter's signature has no other place for it.
 type memoryKey struct{ host.Private }
 
 func memoryOf(ctx context.Context) callMemory {
@@ -144,9 +144,9 @@ func (x *execution) editingBytes(f File) int64 {
 	switch {
 	case !x.view.Txn.Metadata.Enabled("delta.enableDeletionVectors") && !x.postpones(f):
 		return datacolumn.CopyingBytes(f.Add, x.store)
-	case x.work.findRow != nil:
+	case x.plan.findRow != nil:
 		return 0
-	case x.work.update != nil && !x.view.listsKeys(x.work.Reads[0]): // an update may decode all rows
+	case x.plan.updates && !x.view.listsKeys(x.plan.reads[0]): // an update may decode all rows
 		return f.Size
 	}
 	return littleBytes

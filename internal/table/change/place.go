@@ -18,7 +18,7 @@ import (
 // one is known only after all files were searched, so rewriting a large file is postponed until then.
 //
 //	search ──► settle ──► place ──┬─► rewritePostponed   each file, with the rows that are placed in it
-//	                              └─► Rest               the other new rows
+//	                              └─► insertRest         the other new rows
 //
 // Placing only decides which file has a new row. The outcome of the upsert, and so its counts and its change data, stay
 // the same (invariant 9).
@@ -30,16 +30,27 @@ func (u *upsert) mayPlace() bool {
 		!u.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 
+// placer returns the work if it may place rows, and otherwise nil.
+func (x *execution) placer() *upsert {
+	if u, ok := x.work.(*upsert); ok && u.mayPlace() {
+		return u
+	}
+	return nil
+}
+
 // choosePlacing lets the new rows wait for the search if a file is large enough to gain by it.
 func (x *execution) choosePlacing(files []File) {
 	large := func(f File) bool { return datacolumn.MayPatch(f.Add) }
-	if x.work.placer != nil && !x.inserted.written && slices.ContainsFunc(files, large) {
-		x.placing = true
+	if u := x.placer(); u != nil && !x.inserted.written && slices.ContainsFunc(files, large) {
+		u.waits = true
 	}
 }
 
-// places reports whether new rows may be placed. They can't if Insert writes them all.
-func (x *execution) places() bool { return x.placing || x.work.placer != nil && x.work.Insert == nil }
+// places reports whether new rows may be placed. They can't if they are written early.
+func (x *execution) places() bool {
+	u := x.placer()
+	return u != nil && !u.insertsEarly()
+}
 
 // postpones reports whether a file is rewritten only after the search.
 func (x *execution) postpones(f File) bool { return x.places() && datacolumn.MayPatch(f.Add) }
@@ -57,7 +68,7 @@ func (x *execution) place(files []File) (postponed []postponedFile) {
 	if !x.places() {
 		return nil
 	}
-	u := x.work.placer
+	u := x.placer()
 	successors := u.successors()
 	for _, f := range files {
 		e := x.edits[f.Key()]
@@ -86,7 +97,7 @@ func (u *upsert) successors() []int32 {
 	return successors
 }
 
-// placeIn returns the successors of the rows that a file loses, in the file's order, and takes them from Rest. It
+// placeIn returns the successors of the rows that a file loses, in the file's order, and takes them from the rest. It
 // returns nil unless each of these rows has a successor in the same partition.
 func (u *upsert) placeIn(f File, successors []int32) (placed []int32) {
 	old := u.found[f.Key()].rows
@@ -148,7 +159,7 @@ func (x *execution) rewritePostponed(ctx context.Context, files []postponedFile,
 // copyWithPlaced writes the rows of a file that stay, and the new rows that are placed in it. If the file can't be
 // patched, the new rows come last.
 func (x *execution) copyWithPlaced(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
-	u := x.work.placer
+	u := x.placer()
 	taken, err := u.take(u.outcome, e.placed)
 	if err != nil {
 		return err

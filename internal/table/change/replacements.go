@@ -8,8 +8,9 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 )
 
-// Replacements are the rows that Find passes to replace. An update of a few rows in each of many files should write one
-// file, so replacements wait in memory, up to these limits.
+// Replacements are the rows that take the places of marked ones. They have passed the table's rules, as for a
+// [batchSink]. An update of a few rows in each of many files should write one file, so replacements wait in memory, up
+// to these limits.
 const (
 	maxBufferedByFile = 8 << 20  // beyond it, the replacements of a file get data files of their own
 	maxBufferedByAll  = 32 << 20 // beyond it, those of all files so far are written together
@@ -38,55 +39,23 @@ func (b *replacementBuffer) awaitRoom(ctx context.Context) (err error) {
 	return err
 }
 
-// add adds rows, which it only borrows.
+// add adds rows, and retains them.
 func (b *replacementBuffer) add(rows *datafile.Rows) error {
 	b.count += rows.NumRows()
 	if b.writer != nil {
 		return b.writer.WriteRows(rows)
 	}
-	kept, err := b.keep(rows)
-	if err != nil {
-		return err
-	}
+	rows.RecordBatch.Retain()
+	kept := &datafile.Rows{RecordBatch: rows.RecordBatch, IDs: copyNumbers(rows.IDs, b.x.o.Files.Allocator)}
 	b.rows = append(b.rows, kept)
 	if b.bytes += kept.Bytes(); b.bytes <= maxBufferedByFile {
 		return nil
 	}
-	table, err := b.x.tableForReplacements()
-	if err != nil {
-		return err
-	}
-	b.writer = table.NewWriter(b.ctx, b.x.store, b.x.o.Files)
-	err = writeAll(b.writer, b.rows)
+	b.writer = b.x.view.Files.NewWriter(b.ctx, b.x.store, b.x.o.Files)
+	err := writeAll(b.writer, b.rows)
 	releaseRows(b.rows)
 	b.rows, b.bytes = nil, 0
 	return err
-}
-
-// tableForReplacements returns the table that writes replacements. Those of an update have passed the table's rules, as
-// for a [batchSink].
-func (x *execution) tableForReplacements() (*datafile.Table, error) {
-	if x.work.update != nil {
-		return x.view.Files, nil
-	}
-	return x.view.forUpdates()
-}
-
-// keep returns rows that stay as they are when the call of replace has returned.
-func (b *replacementBuffer) keep(rows *datafile.Rows) (*datafile.Rows, error) {
-	mem := b.x.o.Files.Allocator
-	batch := rows.RecordBatch
-	if b.x.work.update != nil { // it never changes the buffers that it has passed
-		batch.Retain()
-	} else {
-		var err error
-		if batch, err = copyBatch(batch, nil, mem); err != nil {
-			return nil, err
-		}
-	}
-	return &datafile.Rows{
-		RecordBatch: batch, IDs: copyNumbers(rows.IDs, mem), CommitVersions: copyNumbers(rows.CommitVersions, mem),
-	}, nil
 }
 
 // moveTo hands the replacements over to the edit of their file.
@@ -193,11 +162,7 @@ func (x *execution) writeCommon(ctx context.Context, edits []*fileEdit) ([]*acti
 	if len(edits) == 0 {
 		return nil, nil
 	}
-	table, err := x.tableForReplacements()
-	if err != nil {
-		return nil, err
-	}
-	w := table.NewWriter(ctx, x.store, x.o.Files)
+	w := x.view.Files.NewWriter(ctx, x.store, x.o.Files)
 	defer w.Abort()
 	for _, e := range edits {
 		if err := writeAll(w, e.rows); err != nil {

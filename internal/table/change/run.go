@@ -16,33 +16,28 @@ import (
 	"github.com/deltaskip/deltaskip/logstore"
 )
 
-// Run carries out a change and commits it exactly once. After a conflict it does the work again for the files that
-// other writers changed or added. If an error matches [conflict.ErrOutcomeUnknown], the change may be in the table.
-// After any other error it isn't, and nothing is left behind. The result also tells what was done before an error.
-func Run(ctx context.Context, t Target, w Work, o Options) (Result, error) {
-	if len(o.Args) > 0 {
-		return Result{}, errNoPredicate
-	}
-	if len(w.Reads) == 0 {
-		return Result{}, errors.New(`change: the work needs a predicate. Use "true" to read the whole table`)
-	}
+// A ByPredicate is a [*Deletion] or an [*Updating].
+type ByPredicate interface {
+	Work
+	// Operation returns DELETE or UPDATE.
+	Operation() string
+	// prepare is called before any row is read, and again if the table's definition has changed.
+	prepare(v *View, args []any) error
+}
+
+// Run carries out a change by a predicate, whose parameters are in o, and commits it exactly once. After a conflict it
+// does the work again for the files that other writers changed or added. If an error matches
+// [conflict.ErrOutcomeUnknown], the change may be in the table. After any other error it isn't, and nothing is left
+// behind. The result also tells what was done before an error.
+func Run(ctx context.Context, t Target, w ByPredicate, o Options) (Result, error) {
 	x := newExecution(t, o)
-	x.once = w.Insert != nil // it may read a stream
-	x.plan = func(v *View) (Work, error) {
-		changesRows := w.Find != nil || w.update != nil
-		if changesRows && v.appendOnly() {
-			return w, ErrAppendOnly
-		}
-		return w, nil
-	}
-	if w.trial != nil {
+	x.workFor = func(v *View) (Work, error) { return w, w.prepare(v, o.Args) }
+	if d, ok := w.(*Deletion); ok && d.Trial != nil {
 		x.once = true // its caller sums up the parts
 		x.dry = true
-		return x.run(ctx, x.try)
+		return x.run(ctx, func(ctx context.Context) error { return x.try(ctx, d.Trial) })
 	}
-	reply := t.beginAnswer()
-	result, err := x.run(ctx, x.attempt)
-	return result, reply(ctx, slices.Concat(w.Actions, o.Actions), err)
+	return x.run(ctx, x.attempt)
 }
 
 var errNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")
@@ -54,14 +49,16 @@ type execution struct {
 	store logstore.Store
 	o     Options
 	clock retry.Clock
-	plan  func(*View) (Work, error)
+
+	// workFor returns the work in the first attempt, and again whenever the table's definition has changed.
+	workFor func(*View) (Work, error)
 
 	definition retry.Definition // of the table, for which work was planned
 	work       Work
+	plan       plan            // of the work
 	view       *View           // of the current attempt; nil if planning failed
 	boundReads []string        // the reads as they were bound for the view
 	misjudged  map[string]bool // the paths of files that keep rows, although the log says that all of them match
-	placing    bool            // the rows of Insert wait for the search: see place.go
 	settled    settlement
 	progress   *progress    // of the current attempt
 	rewriting  *budget.Gate // of the files and the buffered replacements that are being encoded
@@ -79,10 +76,10 @@ type execution struct {
 	first *conflict.Transaction // the newest version when the call began; nil unless once is set, and in a sandbox
 }
 
-// execute is like [Run]. It calls plan for the work, and again whenever the table's definition has changed.
-func execute(ctx context.Context, t Target, o Options, plan func(*View) (Work, error)) (Result, error) {
+// execute is like [Run] for work that doesn't depend on the table's definition.
+func execute(ctx context.Context, t Target, o Options, w Work) (Result, error) {
 	x := newExecution(t, o)
-	x.plan = plan
+	x.workFor = func(*View) (Work, error) { return w, nil }
 	return x.run(ctx, x.attempt)
 }
 
@@ -198,23 +195,21 @@ func (x *execution) attempt(ctx context.Context) error {
 		x.result.Version = txn.ReadVersion
 		return nil
 	}
-	if x.work.confirm != nil {
-		if err := host.Guard(func() error { return x.work.confirm(x.result, files) }); err != nil {
-			return err
-		}
+	if err := host.Guard(func() error { return x.work.confirm(x.result, files) }); err != nil {
+		return err
 	}
 	if x.sandbox != nil {
 		return x.sandbox.absorb(x, files)
 	}
-	txn.CommitInfo, txn.FindRow = x.describe(txn), x.work.findRow
-	txn.MarksRowsRead = x.work.marksRowsRead
+	txn.CommitInfo, txn.FindRow = x.describe(txn), x.plan.findRow
+	txn.MarksRowsRead = x.plan.marksRowsRead
 	return x.commit(ctx, txn)
 }
 
 // commit commits a transaction, and notes which files have to stay.
 func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error {
 	txn.OwnVersion = x.o.OwnVersion
-	txn.Members = x.work.members
+	txn.Members = x.plan.members
 	x.lastReads = txn.Reads
 	if x.group != nil {
 		x.group.preparing = time.Since(x.group.began)
@@ -258,7 +253,7 @@ func (x *execution) beginAndWrite(ctx context.Context) ([]File, error) {
 
 // need returns what the work needs of the adds that it selects. A file that goes whole needs only its remove.
 func (x *execution) need() *live.Need {
-	if !x.work.takesMatches {
+	if !x.plan.byPredicate {
 		return nil
 	}
 	return &live.Need{Removes: true, Stats: func(f File) bool { return !f.AllMatch || x.misjudged[f.Path] }}
@@ -304,7 +299,7 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 			}
 		}
 		var failed error
-		if txn, files, failed = x.beginReading(ctx, x.work.Reads...); failed != nil {
+		if txn, files, failed = x.beginReading(ctx, x.plan.reads...); failed != nil {
 			// The reads may name a column that was renamed since the plan. The next plan then reports that.
 			if txn, _, err = x.beginReading(ctx); err != nil || x.definition.Same(live.DefinitionOf(txn)) {
 				return nil, failed
@@ -357,32 +352,33 @@ func (x *execution) poll(ctx context.Context) error {
 // planFor plans the work for a definition of the table. What was written for another one is of no use.
 func (x *execution) planFor(ctx context.Context, txn *conflict.Transaction) error {
 	x.discardAll()
-	x.placing = false
 	x.definition, x.view = live.DefinitionOf(txn), nil
 	v, err := newView(x.Target, txn)
 	if err != nil {
 		return err
 	}
 	v.insertRules = x.insertRules(ctx)
-	if x.work, err = x.plan(v); err != nil {
+	w, err := x.workFor(v)
+	if err != nil {
 		return err
 	}
-	if u, ok := x.work.update.(*update); ok {
-		if err := u.set.Prepare(v.Schema, txn.Env); err != nil {
-			return err
-		}
-	}
+	x.setWork(w)
 	x.view = v
 	return nil
 }
 
+func (x *execution) setWork(w Work) {
+	x.work = w
+	x.plan = w.plan()
+}
+
 // bindReads drops what was done if the reads now mean something else, as those with the current time do.
 func (x *execution) bindReads() error {
-	if x.work.fixedReads {
+	if !x.plan.byPredicate {
 		return nil
 	}
-	texts := make([]string, len(x.work.Reads))
-	for i, read := range x.work.Reads {
+	texts := make([]string, len(x.plan.reads))
+	for i, read := range x.plan.reads {
 		bound, err := x.view.Bind(read)
 		if err != nil {
 			return err
@@ -398,15 +394,12 @@ func (x *execution) bindReads() error {
 
 // writeFiles writes every file that the commit names, each as soon as its contents are known.
 //
-//	──┬── Insert ─────────────────────────────────────┬──► change data, if it is read from these files
-//	  └── Find, for each file ──┬── Rest ─────────────┤
-//	                            ├── postponed files ──┤
-//	                            ├── replacements ─────┤
-//	                            ├── deletion vectors ─┤
-//	                            └── change data ──────┘
-//
-// Insert, Find and Rest are the functions of the [Work]. An upsert sets them in upsert.work, and settles between Find
-// and Rest which of its rows are left.
+//	──┬── insertEarly ─────────────────────────────────────────┬──► change data, if it is read from these files
+//	  └── find, for each file ── settle ──┬── insertRest ───────┤
+//	                                      ├── postponed files ──┤
+//	                                      ├── replacements ─────┤
+//	                                      ├── deletion vectors ─┤
+//	                                      └── change data ──────┘
 func (x *execution) writeFiles(ctx context.Context, files []File) error {
 	changeData := func(ctx context.Context) error { return x.writeChangeData(ctx, files) }
 	afterSearch := []func(context.Context) error{
@@ -414,41 +407,39 @@ func (x *execution) writeFiles(ctx context.Context, files []File) error {
 		func(ctx context.Context) error { return x.writeVectors(ctx, files) },
 		x.writeReplacements,
 	}
-	if x.work.changeData != nil {
+	_, knowsChanges := x.work.(changeWriter)
+	if knowsChanges {
 		afterSearch = append(afterSearch, changeData)
 	}
 	x.choosePlacing(files)
-	progress := x.newProgress(files)
-	x.progress = progress
+	x.progress = x.newProgress(files)
 	err := host.Together(ctx, x.writeInserted, func(ctx context.Context) (err error) {
-		if err := x.search(ctx, files, progress); err != nil {
+		if err := x.search(ctx, files, x.progress); err != nil {
 			return err
 		}
 		x.countEdits()
-		if x.work.settle != nil {
-			x.settled, err = x.work.settle(files)
-			if x.settled.refusesDuplicates {
-				err = cmp.Or(x.doubtDuplicates(ctx, files), err)
-			}
-			if err != nil {
-				return err
-			}
-			x.result.RowsUpdated = x.settled.updated
+		x.settled, err = x.work.settle(files)
+		if x.settled.refusesDuplicates {
+			err = cmp.Or(x.doubtDuplicates(ctx, files), err)
 		}
+		if err != nil {
+			return err
+		}
+		x.result.RowsUpdated = x.settled.updated
 		if postponed := x.place(files); len(postponed) > 0 {
 			afterSearch = append(afterSearch, func(ctx context.Context) error {
-				return x.rewritePostponed(ctx, postponed, progress)
+				return x.rewritePostponed(ctx, postponed, x.progress)
 			})
 		}
 		return host.Together(ctx, afterSearch...)
 	})
-	if err == nil && x.work.changeData == nil {
+	if err == nil && !knowsChanges {
 		err = changeData(ctx)
 	}
 	return err
 }
 
-// search calls Find for the files that have not been searched.
+// search calls find for the files that have not been searched.
 func (x *execution) search(ctx context.Context, files []File, progress *progress) error {
 	began := x.clock.Now()
 	edited := func(f File) bool { return x.edits[f.Key()] != nil }

@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"errors"
 
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 )
@@ -15,30 +14,26 @@ import (
 // rows found in the others. Small files aren't sifted, because the cache may drop them before they are read again,
 // unless they are expected to go whole.
 func (x *execution) sift(ctx context.Context, files []File, edit func(context.Context, File) error) error {
-	onlyDeletes := x.work.update == nil
 	var early []File
 	for _, f := range files {
 		worthwhile := f.Size > filecache.MaxHeld
 		if f.AllMatch {
-			worthwhile = onlyDeletes
+			worthwhile = !x.plan.updates
 		}
-		if x.work.callsMatching && worthwhile && x.editingBytes(f) > littleBytes {
+		if x.plan.byPredicate && worthwhile && x.editingBytes(f) > littleBytes {
 			early = append(early, f)
 		}
 	}
 	if len(early) == 0 {
 		return nil
 	}
-	where, err := x.view.compile(x.work.Reads[0])
+	where, err := x.view.compile(x.plan.reads[0])
 	if err != nil {
 		return err
 	}
 	little := func(File) int64 { return littleBytes }
 	return eachInBudget(ctx, x, early, little, func(ctx context.Context, f File) error {
 		marks, err := x.view.Matching(ctx, f, where.read)
-		if _, unsure := errors.AsType[*UnsureError](err); unsure {
-			return nil // a program may have replaced Find by a function that can decide
-		}
 		if err != nil {
 			return x.view.withDeleteAdvice(err) // an update sifts no file that it has to confirm
 		}

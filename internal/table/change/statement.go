@@ -3,9 +3,7 @@ package change
 import (
 	"slices"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
@@ -18,52 +16,36 @@ type statement struct {
 	alone     func(Target) (Result, error) // carries it out by itself
 }
 
-// asTransaction returns the work with the name and the metrics that transactions have in the table's history.
-func (w Work) asTransaction(m *action.Metadata, removes bool) Work {
-	if removes {
-		w.Operation = "MERGE"
-		w.Metrics = func(r *Result) map[string]int64 { return rowMetrics(r, r.RowsInserted) }
-		return w
-	}
-	w.Operation = "WRITE"
-	w.Parameters = map[string]string{"mode": "Append", "partitionBy": operation.List(m.PartitionColumns...)}
-	w.allMetrics = writeMetrics
-	return w
-}
-
-// withStatements adds the predicates of the statements among the members of a MERGE. If all members are statements of
-// one kind, the version gets their operation, as if one statement had all predicates.
-func (w Work) withStatements(v *View, statements []*statement) (Work, error) {
+// describe gives the effect of some transactions its history. statements are those among them that are statements. If
+// all are of one kind, the version gets their operation, as if one statement had all predicates.
+func (e *effect) describe(members int, statements []*statement) error {
+	e.planned.members = members
 	if slices.ContainsFunc(statements, func(s *statement) bool { return s.merge != nil }) {
-		return w.withMerges(statements), nil
+		e.described = historyOfMerges(members, statements)
+		return nil
 	}
-	if len(statements) == 0 || w.Operation != "MERGE" {
-		return w, nil
+	e.described = transactionHistory(e.view.Txn.Metadata, len(e.removed) > 0, int64(len(e.added)))
+	if len(statements) == 0 || len(e.removed) == 0 {
+		return nil
 	}
-	where, err := unionOf(v, statements)
+	where, err := unionOf(e.view, statements)
 	if err != nil {
-		return Work{}, err
+		return err
 	}
-	w.Parameters = parameters(where)
+	e.described.parameters = predicateOf(where)
 	name := statements[0].operation
 	differs := func(s *statement) bool { return s.operation != name }
-	if len(statements) < w.members || slices.ContainsFunc(statements, differs) {
-		return w, nil
+	if len(statements) == members && !slices.ContainsFunc(statements, differs) {
+		e.described = predicateHistory(name, predicateOf(where))
 	}
-	metric := "numUpdatedRows"
-	if name == "DELETE" {
-		metric = "numDeletedRows"
-	}
-	w.Operation = name
-	w.Metrics = func(r *Result) map[string]int64 { return map[string]int64{metric: r.RowsDeleted} }
-	return w, nil
+	return nil
 }
 
-// withMerges is like withStatements if some statements are MERGEs. The version has their conditions only if all its
-// members are MERGEs with the same ones. Otherwise a reader of the history would take a part for the whole.
-func (w Work) withMerges(statements []*statement) Work {
+// historyOfMerges is the history if some statements are MERGEs. It has their conditions only if all members are MERGEs
+// with the same ones. Otherwise a reader of the history would take a part for the whole.
+func historyOfMerges(members int, statements []*statement) history {
 	var source int64
-	same := len(statements) == w.members
+	same := len(statements) == members
 	for _, s := range statements {
 		if s.merge == nil {
 			same = false
@@ -72,14 +54,10 @@ func (w Work) withMerges(statements []*statement) Work {
 		source += s.merge.source.NumRows()
 		same = same && s.merge.hasConditionsOf(statements[0].merge)
 	}
-	w.Operation = "MERGE"
-	w.Metrics = func(r *Result) map[string]int64 { return rowMetrics(r, source) }
-	w.allMetrics = nil
-	w.Parameters = nil
 	if same {
-		w.Parameters = statements[0].merge.parameters()
+		return mergeHistory(statements[0].merge.parameters(), source)
 	}
-	return w
+	return mergeHistory(nil, source)
 }
 
 // unionOf returns the OR of the predicates of statements, with the values of their parameters.

@@ -47,7 +47,7 @@ func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbo
 // commit commits the net effect of the changes.
 func (s *Sandbox) commit(ctx context.Context) error {
 	x, txn := s.x, s.txn
-	x.work = Work{keepsRowIDs: true, changeData: s.changeData}.asTransaction(txn.Metadata, len(s.removed) > 0)
+	x.setWork(s)
 	if err := x.writeChangeData(ctx, nil); err != nil {
 		return err
 	}
@@ -62,6 +62,11 @@ func (s *Sandbox) commit(ctx context.Context) error {
 	}
 	txn.Reads, txn.ReadFiles = s.reads, s.readFiles
 	return x.commitTransaction(ctx, &txn)
+}
+
+func (s *Sandbox) history() history {
+	h := transactionHistory(s.txn.Metadata, len(s.removed) > 0, s.x.result.RowsInserted)
+	return h.with(map[string]int64{"numOutputRows": s.outputRows})
 }
 
 // commitTransaction describes and commits the net effect of transactions.

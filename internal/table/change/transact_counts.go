@@ -59,5 +59,5 @@ func (s *Sandbox) countNewFiles() {
 	}
 	s.x.result.RowsCopied = copied
 	s.x.result.FilesRewritten = len(rewritten)
-	s.x.work.outputRows = &written
+	s.outputRows = written
 }

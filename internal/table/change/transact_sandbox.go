@@ -22,6 +22,8 @@ import (
 //	absorb   the actions of a change ──► removed, added   in place of its commit
 //	commit   removed, added and all reads ──► one transaction
 type Sandbox struct {
+	noSteps // it is the [Work] of the whole transaction, whose changes have done the steps
+
 	txn      conflict.Transaction // the version, without reads
 	x        *execution           // of the whole transaction. It owns the files, and sums up the results
 	changing sync.Mutex           // held during a change
@@ -42,6 +44,8 @@ type Sandbox struct {
 	searched map[string]bool    // the paths of the new files that were selected since the last change began
 
 	copies map[string]copiedFile // by path of each new file that has copies of the version's rows
+
+	outputRows int64 // in the new files that the commit has
 
 	hasNewRows   map[string]bool // by path of each new file: false if it has copies of the version's rows
 	changedTwice bool            // some change deleted or replaced a row that an earlier one wrote
@@ -69,16 +73,24 @@ func (s *Sandbox) Version() live.Version { return live.VersionOf(&s.txn) }
 
 // Append adds rows, and reads none.
 func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Options) error {
-	insert := func(_ context.Context, v *View, write batchSink) error {
-		for _, batch := range batches {
-			if err := writeChecked(v, batch, o, write); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	_, err := execute(ctx, s.Target(), o, func(*View) (Work, error) { return Work{Insert: insert}, nil })
+	_, err := execute(ctx, s.Target(), o, appending{batches: batches, o: o})
 	return err
+}
+
+// appending is the [Work] of an append in a sandbox.
+type appending struct {
+	noSteps
+	batches []arrow.RecordBatch
+	o       Options
+}
+
+func (a appending) insertEarly(_ context.Context, v *View, write batchSink) error {
+	for _, batch := range a.batches {
+		if err := writeChecked(v, batch, a.o, write); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeChecked writes new rows if they pass the table's rules.

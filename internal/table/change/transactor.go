@@ -52,14 +52,15 @@ func (s *Transactor) Transact(ctx context.Context, o Options, f func(*Tx) error)
 // Delete is like the function [Delete]. A small delete shares a version with the transactions that are under way.
 func (s *Transactor) Delete(ctx context.Context, where string, o Options) (Result, error) {
 	shared := func(tx *Tx) (Result, error) { return tx.Delete(ctx, where, o.Args) }
-	alone := func(t Target) (Result, error) { return Delete(ctx, t, conflict.Read{SQL: where}, o) }
+	alone := func(t Target) (Result, error) { return Run(ctx, t, &Deletion{Where: conflict.Read{SQL: where}}, o) }
 	return s.change(ctx, o, shared, &statement{operation: "DELETE", where: where, args: o.Args, alone: alone})
 }
 
 // Update is like [Transactor.Delete] for the function [Update].
 func (s *Transactor) Update(ctx context.Context, where string, set Setter, o Options) (Result, error) {
 	shared := func(tx *Tx) (Result, error) { return tx.Update(ctx, where, set, o.Args) }
-	alone := func(t Target) (Result, error) { return Update(ctx, t, conflict.Read{SQL: where}, set, o) }
+	u := &Updating{Where: conflict.Read{SQL: where}, Set: set, Allocator: o.Files.Allocator}
+	alone := func(t Target) (Result, error) { return Run(ctx, t, u, o) }
 	return s.change(ctx, o, shared, &statement{operation: "UPDATE", where: where, args: o.Args, alone: alone})
 }
 

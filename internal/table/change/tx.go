@@ -137,7 +137,9 @@ func (tx *Tx) replayIn(ctx context.Context, s *Sandbox) error {
 	if len(reads)+len(all.Edits) == 0 {
 		return nil
 	}
-	_, err := execute(ctx, s.Target(), tx.options(), func(v *View) (Work, error) { return workOf(ctx, v, &all, reads) })
+	x := newExecution(s.Target(), tx.options())
+	x.workFor = func(v *View) (Work, error) { return newEffect(ctx, v, &all, reads) }
+	_, err := x.run(ctx, x.attempt)
 	return err
 }
 

@@ -18,6 +18,10 @@ import (
 
 // An effect is the net effect of an overlay on the stored rows, as a [Work].
 type effect struct {
+	noSteps
+	planned   plan
+	described history // a bundle sets it
+
 	view           *View
 	removed, added []*overlay.Row
 	places         map[string][]int64    // the positions of removed rows, by path, as far as they are known
@@ -25,41 +29,40 @@ type effect struct {
 	searches       map[string][]*locator // by path: they find the other removed rows
 }
 
-// workOf returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the view's
+// newEffect returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the view's
 // version. reads must cover all rows that it removes.
-func workOf(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Selection) (Work, error) {
+func newEffect(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Selection) (*effect, error) {
 	e := &effect{
 		view: v, places: map[string][]int64{}, fileRows: map[string]int64{}, searches: map[string][]*locator{},
 	}
 	e.removed, e.added = o.Net()
 	if err := e.locateRemoved(ctx, o.Edits); err != nil {
-		return Work{}, err
+		return nil, err
 	}
-	w := Work{
-		Find: e.find, Insert: e.insert,
-		keepsRowIDs: true, fixedReads: true, changeData: e.changeData,
-		marksRowsRead: o.Removes.Covers(reads),
-	}
-	var settled settlement
-	for _, r := range e.added {
-		if r.Origin != nil {
-			settled.updated++
-		}
-	}
-	w.settle = func([]File) (settlement, error) { return settled, nil }
-	w.confirm = e.confirm
-
+	e.planned.marksRowsRead = o.Removes.Covers(reads)
 	for _, s := range reads {
 		l, err := v.locate(s)
 		if err != nil {
-			return Work{}, err
+			return nil, err
 		}
-		w.Reads = append(w.Reads, l.read)
+		e.planned.reads = append(e.planned.reads, l.read)
 		if len(reads) == 1 && l.search != nil {
-			w.findRow = finderOf(l.search)
+			e.planned.findRow = finderOf(l.search)
 		}
 	}
-	return w, nil
+	return e, nil
+}
+
+func (e *effect) plan() plan       { return e.planned }
+func (e *effect) history() history { return e.described }
+
+func (e *effect) settle([]File) (s settlement, _ error) {
+	for _, r := range e.added {
+		if r.Origin != nil {
+			s.updated++
+		}
+	}
+	return s, nil
 }
 
 // locateRemoved prepares finding the stored rows that edits remove. If a lookup hasn't told the place of one, or the
@@ -98,8 +101,7 @@ func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error 
 	return nil
 }
 
-// find implements [Work].Find.
-func (e *effect) find(ctx context.Context, _ *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
+func (e *effect) find(ctx context.Context, _ *View, f File, _ *replacementBuffer) (Marks, error) {
 	positions := slices.Clone(e.places[f.Path])
 	fileRows := e.fileRows[f.Path]
 	for _, l := range e.searches[f.Path] {
@@ -133,8 +135,8 @@ func (e *effect) confirm(r Result, _ []File) error {
 	return refusal
 }
 
-// insert implements [Work].Insert. A row that takes the place of a stored one keeps that row's id.
-func (e *effect) insert(_ context.Context, v *View, write batchSink) error {
+// insertEarly writes all new rows. A row that takes the place of a stored one keeps that row's id.
+func (e *effect) insertEarly(_ context.Context, v *View, write batchSink) error {
 	if len(e.added) == 0 {
 		return nil
 	}

@@ -100,7 +100,7 @@ func (tx *Tx) Delete(ctx context.Context, where string, args []any) (Result, err
 		return e, Result{RowsDeleted: int64(len(e.Old))}, err
 	}
 	return tx.write(ctx, edit, func(t Target) (Result, error) {
-		return Delete(ctx, t, conflict.Read{SQL: where}, tx.options(args...))
+		return Run(ctx, t, &Deletion{Where: conflict.Read{SQL: where}}, tx.options(args...))
 	})
 }
 
@@ -113,15 +113,16 @@ func (tx *Tx) Update(ctx context.Context, where string, set Setter, args []any) 
 		if e, err = tx.removing(ctx, where, args); err != nil || len(e.Old) == 0 {
 			return e, Result{}, err
 		}
-		u := &update{set: set}
-		apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) { return u.apply(ctx, tx.snapshot.View, old) }
+		u := &Updating{Set: set}
+		apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) { return u.Apply(ctx, tx.snapshot.View, old) }
 		if e.New, err = tx.replacements(e.Old, apply); err != nil {
 			return e, Result{}, fmt.Errorf("updating rows: %w", err)
 		}
 		return e, Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}, nil
 	}
 	return tx.write(ctx, edit, func(t Target) (Result, error) {
-		return Update(ctx, t, conflict.Read{SQL: where}, set, tx.options(args...))
+		u := &Updating{Where: conflict.Read{SQL: where}, Set: set, Allocator: tx.t.o.Files.Allocator}
+		return Run(ctx, t, u, tx.options(args...))
 	})
 }
 

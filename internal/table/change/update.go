@@ -16,25 +16,41 @@ import (
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 )
 
-// Update changes the rows for which a predicate is TRUE. set gets batches of these rows, in the table's schema.
-func Update(ctx context.Context, t Target, where conflict.Read, set Setter, o Options) (Result, error) {
-	return runWhere(ctx, t, where, o, func(where conflict.Read) Work { return Updating(where, set, o, nil) })
+// An Updating passes the rows for which a predicate is TRUE through a setter.
+type Updating struct {
+	Where     conflict.Read
+	Set       Setter
+	Allocator memory.Allocator // may be nil
+	// Confirm may refuse the commit of each attempt; nil means that nothing does.
+	Confirm func(Result) error
+
+	matching
 }
 
-// Updating returns the work of [Update]. confirm may refuse the commit of each attempt, and may be nil.
-func Updating(where conflict.Read, set Setter, o Options, confirm func(Result) error) Work {
-	u := &update{where: where, set: set, files: o.Files}
-	w := Work{
-		Operation: "UPDATE", Parameters: parameters(where), Reads: []conflict.Read{where},
-		Metrics: func(r *Result) map[string]int64 { return map[string]int64{"numUpdatedRows": r.RowsReplaced} },
+// Operation implements [ByPredicate].
+func (u *Updating) Operation() string { return "UPDATE" }
 
-		update: u, keepsRowIDs: true, callsMatching: true, takesMatches: true,
+func (u *Updating) prepare(v *View, args []any) error {
+	if err := u.bind(v, u.Where, args); err != nil {
+		return err
 	}
-	if confirm != nil {
-		w.confirm = func(r Result, _ []File) error { return confirm(r) }
-	}
-	return w
+	return u.Set.Prepare(v.Schema, v.Txn.Env)
 }
+
+func (u *Updating) plan() plan {
+	p := u.matching.plan()
+	p.updates = true
+	return p
+}
+
+func (u *Updating) confirm(r Result, _ []File) error {
+	if u.Confirm == nil {
+		return nil
+	}
+	return u.Confirm(r)
+}
+
+func (u *Updating) history() history { return predicateHistory(u.Operation(), predicateOf(u.read)) }
 
 // Repeat returns n copies of the first row of a batch, for an update that sets constants. The caller releases them.
 func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
@@ -50,28 +66,20 @@ func Repeat(row arrow.RecordBatch, n int64) (arrow.RecordBatch, error) {
 	return array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, n), nil
 }
 
-// An update passes the matching rows of each file through a setter.
-type update struct {
-	where conflict.Read
-	set   Setter
-	files datafile.Options
-}
-
-// find implements [updater].
-func (u *update) find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error) {
-	marks, err := v.Matching(ctx, f, u.where)
+func (u *Updating) find(ctx context.Context, v *View, f File, replacements *replacementBuffer) (Marks, error) {
+	marks, err := v.Matching(ctx, f, u.read)
 	if err != nil || !marks.All && marks.Rows.Cardinality() == 0 {
 		return marks, err
 	}
 	marks.updated = marks.Rows
 	apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
-		updated, err := u.apply(ctx, v, old)
+		updated, err := u.Apply(ctx, v, old)
 		if err != nil {
 			return nil, filename.Wrap("updating rows of", f.Path, err)
 		}
 		return updated, nil
 	}
-	err = replaceRows(ctx, v, f, &marks, u.files.Allocator, apply, replacements)
+	err = replaceRows(ctx, v, f, &marks, u.Allocator, apply, replacements)
 	return marks, err
 }
 
@@ -137,13 +145,13 @@ func (c *changedColumns) note(old, updated arrow.RecordBatch) {
 	}
 }
 
-// apply returns the updated rows in their stored form.
-func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arrow.RecordBatch, error) {
+// Apply returns the updated rows in their stored form.
+func (u *Updating) Apply(ctx context.Context, v *View, old arrow.RecordBatch) (arrow.RecordBatch, error) {
 	table, err := v.forUpdates()
 	if err != nil {
 		return nil, err
 	}
-	changed, err := u.set.Set(ctx, old, u.files.Allocator)
+	changed, err := u.Set.Set(ctx, old, u.Allocator)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +160,7 @@ func (u *update) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arr
 		return nil, fmt.Errorf("the function returned %d rows for %d: an update neither adds nor deletes rows",
 			changed.NumRows(), old.NumRows())
 	}
-	updated, err := table.Updated(old, changed, u.files.Allocator)
+	updated, err := table.Updated(old, changed, u.Allocator)
 	if err != nil {
 		return nil, err
 	}

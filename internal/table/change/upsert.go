@@ -92,13 +92,10 @@ func upsertAll(ctx context.Context, t Target, requests []*request) (answers []an
 	first := requests[0]
 	x := newExecution(t, first.o.Options)
 	x.small = first.small
-	x.plan = func(v *View) (Work, error) { // planFor calls it in the first attempt, and for each new definition
+	x.workFor = func(v *View) (Work, error) {
 		u.release()
 		u = &upsert{view: v}
-		if err := host.Guard(func() error { return u.prepare(requests) }); err != nil {
-			return Work{}, err
-		}
-		return u.work(), nil
+		return u, host.Guard(func() error { return u.prepare(requests) })
 	}
 	if t.group != nil {
 		t.group.answersAfter = func(err error) []answer { return u.answers(len(requests), Result{}, err) }

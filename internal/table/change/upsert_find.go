@@ -53,8 +53,7 @@ func (f *foundRows) add(file oldRows) error {
 	return nil
 }
 
-// find implements [Work].Find.
-func (u *upsert) find(ctx context.Context, v *View, f File, _ func(*datafile.Rows) error) (Marks, error) {
+func (u *upsert) find(ctx context.Context, v *View, f File, _ *replacementBuffer) (Marks, error) {
 	matches, fileRows, err := u.search.Live(ctx, f.Add)
 	if err != nil {
 		return Marks{}, filename.Wrap("searching", f.Path, err)

@@ -34,6 +34,7 @@ import (
 //	settle    play each chain: which new rows are left at its end, and which old row does each of them update?
 //	write     only those rows, to one file for each partition, or to the places of the old rows (place.go)
 type upsert struct {
+	noSteps
 	view       *View
 	mem        memory.Allocator
 	owned      []interface{ Release() }
@@ -48,7 +49,7 @@ type upsert struct {
 	growth    []action.Action   // that add columns to the table
 
 	mayKeep   bool      // a row of the table may stay although a step has its key
-	waits     bool      // the new rows depend on what the search finds
+	waits     bool      // the new rows depend on what the search finds, or may get places in its files
 	compares  bool      // conditions read values of old rows
 	inherited columnSet // of old rows, that are needed after the search, as by rows that inherit
 	guarded   columnSet // in which a replaced row may have a value that would be erased
@@ -299,64 +300,69 @@ func (u *upsert) readsOldRows() bool {
 	return u.compares || len(u.inherited) > 0 || u.view.tracksRows() && u.rows != nil
 }
 
-// work returns the work that carries out the upsert.
-func (u *upsert) work() Work {
+func (u *upsert) plan() plan {
+	p := plan{findRow: finderOf(u.search), marksRowsRead: !u.mayKeep}
+	if len(u.steps) > 0 {
+		p.reads = []conflict.Read{{Expr: u.search.Predicate}}
+	}
+	for _, one := range u.members {
+		if one.refused == nil {
+			p.members++
+			p.actions = append(append(p.actions, one.o.Actions...), u.growth...) // only a sole member adds columns
+		}
+	}
+	return p
+}
+
+func (u *upsert) history() history {
 	var equal []string
 	for _, name := range u.members[0].o.Keys {
 		name = schema.QuoteName(name)
 		equal = append(equal, fmt.Sprintf("(t.%s = s.%s)", name, name))
 	}
-	w := Work{
-		Operation:  "DELETE",
-		Parameters: map[string]string{"predicate": operation.List(strings.Join(equal, " AND "))},
-		Metrics:    func(r *Result) map[string]int64 { return map[string]int64{"numDeletedRows": r.RowsDeleted} },
-		Reads:      []conflict.Read{{Expr: u.search.Predicate}},
-		Find:       u.find,
-
-		keepsRowIDs: true, fixedReads: true, settle: u.settle, changeData: u.changeData,
-		findRow: finderOf(u.search), marksRowsRead: !u.mayKeep,
-	}
-	if len(u.steps) == 0 {
-		w.Reads = nil
-	}
+	parameters := map[string]string{"predicate": operation.List(strings.Join(equal, " AND "))}
+	var source int64
+	onlyKeys := true
 	for _, one := range u.members {
-		if one.refused != nil {
-			continue
-		}
-		w.members++
-		w.Actions = append(append(w.Actions, one.o.Actions...), u.growth...) // only a sole member adds columns
-		if !one.onlyKeys {
-			w.Operation, w.Metrics = "MERGE", u.metrics
-			w.Parameters["matchedPredicates"] = `[{"actionType":"update"}]`
-			if len(u.members) == 1 && len(one.matched) == 0 {
-				w.Parameters["matchedPredicates"] = `[]`
-			}
-			w.Parameters["notMatchedPredicates"] = `[{"actionType":"insert"}]`
-			if len(u.members) == 1 && len(one.notMatched) == 0 {
-				w.Parameters["notMatchedPredicates"] = `[]`
-			}
-			w.Parameters["notMatchedBySourcePredicates"] = `[]`
+		if one.refused == nil {
+			source += one.batch.NumRows()
+			onlyKeys = onlyKeys && one.onlyKeys
 		}
 	}
-	if u.waits || u.readsOldRows() {
-		w.Rest = u.writeRest
-	} else { // the same rows are left whatever the table has, so they are written during the search, and only once
-		w.Insert = func(_ context.Context, _ *View, write batchSink) error {
-			o, err := u.play(foundRows{})
-			if err != nil {
-				return err
-			}
-			return u.write(o, write)
-		}
+	if onlyKeys {
+		return predicateHistory("DELETE", parameters)
 	}
-	if u.mayPlace() {
-		w.placer = u
+	parameters["matchedPredicates"] = `[{"actionType":"update"}]`
+	if len(u.members) == 1 && len(u.members[0].matched) == 0 {
+		parameters["matchedPredicates"] = `[]`
 	}
-	return w
+	parameters["notMatchedPredicates"] = `[{"actionType":"insert"}]`
+	if len(u.members) == 1 && len(u.members[0].notMatched) == 0 {
+		parameters["notMatchedPredicates"] = `[]`
+	}
+	parameters["notMatchedBySourcePredicates"] = `[]`
+	return mergeHistory(parameters, source)
 }
 
-// writeRest implements [Work].Rest.
-func (u *upsert) writeRest(_ context.Context, _ *View, _ []File, write batchSink) error {
+// insertsEarly reports whether the same rows are left whatever the table has. They are then written during the search,
+// and only once.
+func (u *upsert) insertsEarly() bool { return !u.waits && !u.readsOldRows() }
+
+func (u *upsert) insertEarly(_ context.Context, _ *View, write batchSink) error {
+	if !u.insertsEarly() {
+		return nil
+	}
+	o, err := u.play(foundRows{})
+	if err != nil {
+		return err
+	}
+	return u.write(o, write)
+}
+
+func (u *upsert) insertRest(_ context.Context, _ *View, _ []File, write batchSink) error {
+	if u.insertsEarly() {
+		return nil
+	}
 	return u.write(u.outcome, write)
 }
 
@@ -453,34 +459,6 @@ func (u *upsert) changeData(ctx context.Context, files []File, feed *feedWriter)
 		}
 	}
 	return nil
-}
-
-// metrics returns the counts of rows by the names that Spark gives them for a MERGE.
-func (u *upsert) metrics(r *Result) map[string]int64 {
-	var source int64
-	for _, one := range u.members {
-		if one.refused == nil {
-			source += one.batch.NumRows()
-		}
-	}
-	return rowMetrics(r, source)
-}
-
-// rowMetrics returns the counts of rows of a MERGE whose source had the given number of rows.
-func rowMetrics(r *Result, source int64) map[string]int64 {
-	updated := r.RowsUpdated + r.RowsReplaced
-	return map[string]int64{
-		"numSourceRows":                          source,
-		"numOutputRows":                          r.RowsInserted + r.RowsReplaced + r.RowsCopied,
-		"numTargetRowsInserted":                  r.RowsInserted - r.RowsUpdated,
-		"numTargetRowsUpdated":                   updated,
-		"numTargetRowsMatchedUpdated":            updated,
-		"numTargetRowsDeleted":                   r.RowsDeleted - updated,
-		"numTargetRowsMatchedDeleted":            r.RowsDeleted - updated,
-		"numTargetRowsNotMatchedBySourceUpdated": 0,
-		"numTargetRowsNotMatchedBySourceDeleted": 0,
-		"materializeSourceTimeMs":                0,
-	}
 }
 
 // answers returns the answers to n requests, given the result of the whole upsert. u may be nil or incomplete after an

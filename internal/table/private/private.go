@@ -12,7 +12,7 @@ import (
 
 // Methods are the private methods of one table. Their comments stand in the package deltaskip.
 type Methods struct {
-	Change      func(context.Context, change.Work, change.Options) (change.Result, error)
+	Change      func(context.Context, change.ByPredicate, change.Options) (change.Result, error)
 	Merge       func(context.Context, *change.MergeCall) (change.Result, error)
 	OnNewest    func(ctx context.Context, attempt func(context.Context, *conflict.Transaction) error) error
 	CommitAgain func(context.Context, *conflict.Transaction, []*action.Add) (conflict.Committed, []*action.Add, error)

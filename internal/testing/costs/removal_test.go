@@ -137,14 +137,28 @@ func removesOf(c *deltalog.Commit) (lines []string) {
 	return lines
 }
 
-// A program's own work gets whole adds, so it shows what a delete with trimmed ones must commit.
+// removeWhole removes the files of a predicate by a transaction, which gets whole adds.
+func removeWhole(t *testing.T, table *deltaskip.Table, where string) (r deltaskip.ChangeResult) {
+	txn, files, err := table.BeginWhere(t.Context(), conflict.Read{SQL: where})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		txn.Actions = append(txn.Actions, f.Remove())
+	}
+	r.RowsDeleted = must(table.Count(t.Context(), deltaskip.Where(where)))
+	r.FilesRemoved = len(files)
+	r.Committed = must(table.Commit(t.Context(), txn))
+	return r
+}
+
+// A delete gets trimmed adds, and must commit the same as with whole ones.
 func TestLargeDeleteCommitsTheSameRemoves(t *testing.T) {
 	const where = "day > 0"
 	ctx := t.Context()
 	log := crowdedLog{seed: *firstSeed, files: manyFiles}
 	store, rows := log.write(t)
-	want := must(private.Of(openCrowded(t, store, deltaskip.Options{})).Change(
-		ctx, change.Deletion(conflict.Read{SQL: where}), deltaskip.ChangeOptions{}))
+	want := removeWhole(t, openCrowded(t, store, deltaskip.Options{}), where)
 
 	alone := func(table *deltaskip.Table) (deltaskip.ChangeResult, error) { return table.Delete(ctx, where) }
 	inTransaction := func(table *deltaskip.Table) (deltaskip.ChangeResult, error) {
@@ -345,7 +359,7 @@ func TestLargeSelectionsSurviveADamagedCheckpoint(t *testing.T) {
 // tryDeletion makes a dry run that deletes all rows, and returns the number of files.
 func tryDeletion(t *testing.T, table *deltaskip.Table, afterPart func()) (files int, err error) {
 	trial := &countingTrial{afterPart: afterPart}
-	work := change.DryRun(change.OwnDeletion(conflict.Read{SQL: "true"}), trial)
+	work := &change.Deletion{Where: conflict.Read{SQL: "true"}, Trial: trial}
 	_, err = private.Of(table).Change(t.Context(), work, deltaskip.ChangeOptions{})
 	return trial.files, err
 }

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"sync/atomic"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/deltaskip/deltaskip"
 	"github.com/deltaskip/deltaskip/action"
-	"github.com/deltaskip/deltaskip/internal/table/change"
-	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/logstore/storetest"
 )
@@ -147,26 +144,6 @@ func TestNextBatchOfAHandMadeTransaction(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-// A second call of Insert would find the stream at its end, and the change would succeed without its rows.
-func TestInsertIsNotCalledAgainAfterItsError(t *testing.T) {
-	store := &storetest.Mem{}
-	table := createBalances(t, store)
-	createBalances(t, store) // commits a version that the table hasn't seen
-	broken, calls := errors.New("the stream broke"), 0
-	insert := func(context.Context, *change.View, func(arrow.RecordBatch) error) error {
-		calls++
-		if calls == 1 {
-			return broken
-		}
-		return nil
-	}
-	work := change.Work{Operation: "WRITE", Reads: []deltaskip.Read{{SQL: "false"}}, Insert: insert}
-	_, err := private.Of(table).Change(t.Context(), work, deltaskip.ChangeOptions{})
-	if !errors.Is(err, broken) || calls != 1 {
-		t.Errorf("%d calls, %v", calls, err)
 	}
 }
 

@@ -14,9 +14,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip"
-	"github.com/deltaskip/deltaskip/datafile"
-	"github.com/deltaskip/deltaskip/internal/table/change"
-	"github.com/deltaskip/deltaskip/internal/table/private"
 	"github.com/deltaskip/deltaskip/internal/testing/allcases"
 	"github.com/deltaskip/deltaskip/internal/testing/randomrows"
 	"github.com/deltaskip/deltaskip/schema"
@@ -160,24 +157,6 @@ func (l *lender) setting(update func(set func(arrow.RecordBatch) (arrow.RecordBa
 	})
 }
 
-// replace is the function Find of a change that replaces each file by its batch.
-func (l *lender) replace(
-	ctx context.Context, v *change.View, f change.File, replace func(*datafile.Rows) error,
-) (change.Marks, error) {
-	for old, err := range v.Files.Read(ctx, v.Source, f.Add, datafile.ReadOptions{}) {
-		if err == nil {
-			b := l.batchOf[old.Column(0).ValueStr(0)]
-			err = l.each(l.batches[b:b+1], func(batch arrow.RecordBatch) error {
-				return replace(&datafile.Rows{RecordBatch: batch})
-			})
-		}
-		if err != nil {
-			return change.Marks{}, err
-		}
-	}
-	return change.Marks{All: true}, nil
-}
-
 func (l *lender) texts(batches iter.Seq2[arrow.RecordBatch, error]) (rows []string) {
 	for batch, err := range batches {
 		l.ok(nil, err)
@@ -216,11 +195,6 @@ var tableCalls = map[string]func(*lender) error{
 		return l.setting(func(set func(arrow.RecordBatch) (arrow.RecordBatch, error)) error {
 			return errorOf(l.UpdateWith(l.ctx, "true", set, deltaskip.ChangeOptions{OwnVersion: true}))
 		})
-	},
-	"Change": func(l *lender) error {
-		l.addKeys()
-		w := change.Work{Operation: "UPDATE", Reads: []deltaskip.Read{{SQL: "true"}}, Find: l.replace}
-		return errorOf(private.Of(l).Change(l.ctx, w, deltaskip.ChangeOptions{}))
 	},
 	"Reader": func(l *lender) error {
 		l.ok(l.Append(l.ctx, l.batches...))

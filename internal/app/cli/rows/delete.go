@@ -96,10 +96,7 @@ func (a *app) delete(ctx context.Context, name string, f deleteFlags) error {
 	if where, err = a.deletedRows(t, where); err != nil {
 		return err
 	}
-	work := change.OwnDeletion(conflict.Read{SQL: where})
-	if f.hidePredicate {
-		delete(work.Parameters, "predicate")
-	}
+	work := change.Deletion{Where: conflict.Read{SQL: where}, HidesPredicate: f.hidePredicate}
 	var out *deleteJSON
 	switch {
 	case f.Yes:
@@ -168,13 +165,13 @@ func (a *app) checkCertain(c *condition) error {
 }
 
 // tryDelete is the dry run. It reads all that the real run would read.
-func (a *app) tryDelete(ctx context.Context, t *base.Writable, work change.Work) (*deleteJSON, error) {
+func (a *app) tryDelete(ctx context.Context, t *base.Writable, work change.Deletion) (*deleteJSON, error) {
 	return a.planDelete(ctx, t, work, readRewritten)
 }
 
 // askAndDelete deletes no row that the user hasn't confirmed. If other rows match by then, it asks again.
 func (a *app) askAndDelete(
-	ctx context.Context, t *base.Writable, where string, work change.Work, note string,
+	ctx context.Context, t *base.Writable, where string, work change.Deletion, note string,
 ) (*deleteJSON, error) {
 	for {
 		plan := deletePlan{}
@@ -196,7 +193,9 @@ func (a *app) askAndDelete(
 		if err != nil {
 			return nil, err
 		}
-		out, err := a.runDelete(ctx, t, plan.limit(work), note)
+		limited := work
+		limited.Allow = plan.allow
+		out, err := a.runDelete(ctx, t, limited, note)
 		if !errors.Is(err, errUnconfirmed) {
 			return out, err
 		}
@@ -209,15 +208,15 @@ func (a *app) askAndDelete(
 }
 
 // change carries out work, with a progress bar. note is the user metadata of its commit.
-func (a *app) change(ctx context.Context, t *base.Writable, work change.Work, note string) (change.Result, error) {
+func (a *app) change(ctx context.Context, t *base.Writable, w change.ByPredicate, note string) (change.Result, error) {
 	bar := &base.Steps{App: a.App}
 	defer bar.End()
 	o := change.Options{Progress: bar.Files, UserMetadata: note, Actions: a.Batch()}
-	return private.Of(t).Change(ctx, work, o)
+	return private.Of(t).Change(ctx, w, o)
 }
 
-func (a *app) runDelete(ctx context.Context, t *base.Writable, work change.Work, note string) (*deleteJSON, error) {
-	done, err := a.change(ctx, t, work, note)
+func (a *app) runDelete(ctx context.Context, t *base.Writable, work change.Deletion, note string) (*deleteJSON, error) {
+	done, err := a.change(ctx, t, &work, note)
 	if err != nil {
 		return nil, err
 	}

@@ -17,10 +17,11 @@ type fileVisitor = func(context.Context, *change.View, change.TriedFile) error
 // every row spared, and validates the commit. So it fails where the real run would, except for errors of writing. Stray
 // removes refuse each operation for other files, so the caller asks the result about them.
 func (a *app) planDelete(
-	ctx context.Context, t *base.Writable, work change.Work, visit fileVisitor,
+	ctx context.Context, t *base.Writable, work change.Deletion, visit fileVisitor,
 ) (*deleteJSON, error) {
 	trial := &deleteTrial{visit: visit}
-	if _, err := a.change(ctx, t, change.DryRun(work, trial), ""); err != nil {
+	work.Trial = trial
+	if _, err := a.change(ctx, t, &work, ""); err != nil {
 		return nil, err
 	}
 	return trial.out, nil
@@ -93,24 +94,14 @@ func (p deletePlan) add(_ context.Context, _ *change.View, f change.TriedFile) e
 // errUnconfirmed stops a delete that found a row which is not in its plan.
 var errUnconfirmed = errors.New("rows match that were not confirmed")
 
-// limit returns work that fails with errUnconfirmed rather than delete a row outside the plan. It may delete fewer
-// rows, if other writers have deleted some. Data files never change, so a path and a position identify a row.
-func (p deletePlan) limit(work change.Work) change.Work {
-	find := work.Find
-	work.Find = func(
-		ctx context.Context, v *change.View, f change.File, _ func(*datafile.Rows) error,
-	) (change.Marks, error) {
-		marks, err := find(ctx, v, f, nil)
-		if err != nil {
-			return marks, err
-		}
-		now, err := change.TryFile(ctx, v, f, marks)
-		if err == nil && !p[f.Path].covers(now) {
-			err = errUnconfirmed
-		}
-		return marks, err
+// allow returns errUnconfirmed for a row outside the plan. It allows fewer rows, because other writers may have deleted
+// some. Data files never change, so a path and a position identify a row.
+func (p deletePlan) allow(ctx context.Context, v *change.View, f change.File, marks change.Marks) error {
+	now, err := change.TryFile(ctx, v, f, marks)
+	if err == nil && !p[f.Path].covers(now) {
+		return errUnconfirmed
 	}
-	return work
+	return err
 }
 
 // covers reports whether the plan has all marked rows of the file as it is now. The zero value covers no row.

@@ -67,7 +67,7 @@ func (d *deleteJSON) refusalOfOverwrite() error {
 // gets the other refusals of a delete.
 func (a *app) refusalOfUpdate(ctx context.Context, t *base.Writable, read conflict.Read) error {
 	ignore := func(context.Context, *change.View, change.TriedFile) error { return nil }
-	planned, err := a.planDelete(ctx, t, change.OwnDeletion(read), ignore)
+	planned, err := a.planDelete(ctx, t, change.Deletion{Where: read}, ignore)
 	if err != nil {
 		return err
 	}

@@ -189,7 +189,7 @@ func (l *load) tryOverwrite(ctx context.Context, o live.OverwriteOptions) error 
 	if l.table == nil {
 		return nil
 	}
-	planned, err := l.tryDelete(ctx, l.table, change.OwnDeletion(conflict.Read{SQL: cmp.Or(o.Where, "true")}))
+	planned, err := l.tryDelete(ctx, l.table, change.Deletion{Where: conflict.Read{SQL: cmp.Or(o.Where, "true")}})
 	if err == nil {
 		err = planned.refusalOfOverwrite()
 	}

@@ -322,7 +322,7 @@ func (u *updating) commit(ctx context.Context, confirmed *int64) (live.ChangeRes
 		}
 		return nil
 	}
-	work := change.Updating(conflict.Read{SQL: u.where}, u.newSetter(), change.Options{}, confirm)
+	work := &change.Updating{Where: conflict.Read{SQL: u.where}, Set: u.newSetter(), Confirm: confirm}
 	return u.change(ctx, u.table, work, u.userMetadata)
 }
 
