@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/labels"
 	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/change"
+	"github.com/deltaskip/deltaskip/internal/table/transact"
 )
 
 // Transact calls a function that reads the table, decides and writes, and commits its writes as one version. It is
@@ -45,7 +46,7 @@ func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) e
 		defer explain(&err)
 		defer t.enter().Leave(ctx)
 		defer t.beginCall().End()
-		return t.changes.Transact(ctx, o, func(tx *change.Tx) error {
+		return t.changes.Transact(ctx, o, func(tx *transact.Tx) error {
 			defer labels.Resume(ctx) // each call on the Tx leaves the labels of its own context
 			return f(&Tx{t: t, tx: tx, o: o})
 		})
@@ -58,7 +59,7 @@ func (t *Table) TransactWith(ctx context.Context, o ChangeOptions, f func(*Tx) e
 // of a write. A Tx is valid only until the function of [Table.Transact] returns.
 type Tx struct {
 	t  *Table
-	tx *change.Tx
+	tx *transact.Tx
 	o  ChangeOptions
 }
 

@@ -1,7 +1,7 @@
 // Package change deletes, updates and replaces rows of a table that others write to at the same time. Programs use it
 // by the methods of deltaskip.Table, such as Delete and Update.
 //
-//	Work: what is read ──► files in which a row may match ──► Find: which rows to delete, and what takes their place
+//	Work: what is read ──► files in which a row may match ──► find: which rows to delete, and what takes their place
 //	                                 ▲                              │
 //	                                 │                              ├─ no row is left ──────────► remove the file
 //	                                 │                              ├─ deletion vectors are on ─► mark the rows
@@ -17,8 +17,8 @@
 //
 // To follow an upsert from the call to the commit, read:
 //
-//	queue.go        Queue.Upsert      calls that wait together become a group, in package internal/run/gather
-//	upsert.go       upsertAll         the group becomes one execution; its first attempt makes the Work, by planFor
+//	                Queue.Upsert      calls that wait together become a group, in package transact
+//	upsert.go       Upserts.Commit    the group becomes one execution; its first attempt makes the Work, by planFor
 //	upsert_work.go  upsert.prepare    rows pass the table's rules, and keys are collected (member.go); again if the
 //	                                  table's definition changes
 //	                member.translate  the options become clauses, which alone decide from here on (upsert_clauses.go)
@@ -35,61 +35,24 @@
 //	actions.go      actions           what the commit says
 //	run.go          commit            live.Call.Commit, live.State.Commit, conflict.GroupCommitter.Commit
 //
-// The group's transaction passes through the committer's queue, where it meets appends and compactions. It doesn't
-// linger there. With a single queue, those would have to wait for searches, and for the reruns of transactions.
-//
 // An overwrite (overwrite.go) is a delete whose new rows were written before. It fails if others have changed the old
 // rows meanwhile (overwrite_changes.go). So does the rerun of a transaction that reads nothing (overwrite_rerun.go).
 //
+// A MERGE (merge*.go) takes the same path from run.go on. Package clauses decides what it does to each row.
+//
 // # Transactions
 //
-// A small transaction keeps its writes in memory, and those that wait together become one version, a bundle:
+// Package transact runs them, and has the queue. This package gives it three things:
 //
-//	transaction_state.go   the states of a call, and its table of transitions. Begin here
-//	transaction.go         one loop, with a step for each state
-//	tx*.go                 one run: it records keys and predicates, and has old and new rows in package overlay
-//	queue_call.go          the caller waits for the queue's answer; queue_commit.go is the queue's side
-//	bundle*.go             checks the runs, reruns fast losers one after the other, and commits the net effect
-//	reservation.go         slow losers take turns by their rows, outside the queue
-//	transact.go            a large or unusual transaction goes on in a sandbox, which writes files and commits alone
-//	transact_files.go      a sandbox selects among its own files, and combines small ones
+//	memory.go    each kind of write works out its edit of the rows that a transaction has in memory (locate.go)
+//	effect*.go   the net effect of such edits is a Work like any other
+//	sandbox*.go  a large or unusual transaction writes files, selects among them, combines small ones, and commits alone
 //
-// A transaction that loses twice takes one of these paths:
-//
-//	fast   running, valid; a member changes its row: stale; rerun: stacked; the bundle loses to another process: stale;
-//	       rerun in the bundle's next attempt: stacked, and committed
-//	slow   running, valid, stale, lost; the same again; reserving; running, valid, and committed
-//
-// A bundle begins on a version W, and commits as a later version C. Its result is that of running its members one after
-// the other just before C. A function depends only on the rows that its recorded reads choose, and every write reads
-// the rows that it removes. So it is enough that each member has seen the rows that its reads choose at its place:
-//
-//   - A member that ran on an older version V is admitted only if its reads choose the same rows in V and W: at the
-//     same places of the same files, which never change, or else with the same values and ids. In doubt, or if the
-//     definition differs, it loses.
-//   - It also loses if a member before it has removed or added a row that its reads choose. Both rows are in memory.
-//   - A loser may get a rerun, on W and the writes of all members so far. It is then the next member, so it has seen
-//     its place. That run is never used in another attempt or bundle, and no caller gets its result or its error before
-//     the bundle has committed.
-//   - The commit has the reads of all members, at Serializable, including those of functions that returned an error. So
-//     package conflict lets it pass only versions between W and C that change none of these rows.
-//
-// The order also agrees with real time. Members are under way together, and C is committed during each of their calls.
-// A run that writes nothing needs no commit: its version was the newest at some moment of the call, because the call
-// polls the log before the function sees anything. It may fetch its first rows meanwhile (tx_poll.go).
-//
-// Nobody starves within a process. A rerun can't lose to other members, the oldest losers get the first reruns, and
-// each bundle gives at least one. A slow function reserves its rows instead. If it still loses, its rival is outside
-// the queue, so it goes on alone and makes a claim, as any change does. A group that keeps losing in spite of its claim
-// gives way: the call that causes this goes on alone, and the queue goes on without it. Package pacing explains all
-// waits, and the alternatives that were rejected.
-//
-// Sources: Delta protocol, "Deletion Vectors", "Add CDC File", "Row Tracking"; the metrics of Delta on Spark. Bundles
-// follow Aria (Lu et al., VLDB 2020), and the check of reads against rows is HyPer's (Neumann et al., SIGMOD 2015).
+// Sources: Delta protocol, "Deletion Vectors", "Add CDC File", "Row Tracking"; the metrics of Delta on Spark.
 //
 // Invariants:
 //
-//  1. Exactly the rows that Find names disappear, and nothing else changes, whatever is committed meanwhile.
+//  1. Exactly the rows that find names disappear, and nothing else changes, whatever is committed meanwhile.
 //  2. Files that a commit names are in the store before it.
 //  3. After an error, no file is left behind that was written for the change, unless the store failed to delete it, or
 //     the outcome of a commit is unknown.

@@ -94,7 +94,7 @@ func (x *execution) try(ctx context.Context, trial Trial) error {
 	x.result.Version = txn.ReadVersion
 	d := &dryRun{execution: x, trial: trial, found: map[action.Key]TriedFile{}}
 	x.work = sparing{x.work, d}
-	return x.table.SiftFor(ctx, txn, x.plan.reads, fileindex.Sieve{
+	return x.Table.SiftFor(ctx, txn, x.plan.reads, fileindex.Sieve{
 		Fields: storedadds.ReaderFields | storedadds.Tags | storedadds.Rows,
 		Reset:  d.reset,
 		Settle: func(b *fileindex.Batch) ([]int, error) { return d.settle(ctx, b) },
@@ -103,7 +103,7 @@ func (x *execution) try(ctx context.Context, trial Trial) error {
 }
 
 func (d *dryRun) reset() {
-	d.size = d.table.NewCommitSize()
+	d.size = d.Table.NewCommitSize()
 	d.trial.Begin(d.view)
 }
 
@@ -215,9 +215,9 @@ func (d *dryRun) check(ctx context.Context, files []TriedFile) error {
 		return cmp.Or(ofAllFiles, err)
 	}
 	txn.ConfirmPaths(paths...)
-	return d.table.Validate(ctx, &txn)
+	return d.Table.Validate(ctx, &txn)
 }
 
 func (d *dryRun) checkRemoves(ctx context.Context) error {
-	return d.table.CheckRemoves(ctx, d.view.Txn, d.plan.reads)
+	return d.Table.CheckRemoves(ctx, d.view.Txn, d.plan.reads)
 }

@@ -177,7 +177,7 @@ func (x *execution) patchUpdated(
 	w *datafile.Writer, source rows.Source, f File, e *fileEdit, marks Marks, replacements *replacementBuffer,
 ) (patched bool, err error) {
 	// Row ids need columns of their own, and change data is read from the files with the replacements.
-	if marks.changed == nil || replacements.writer != nil || x.view.tracksRows() ||
+	if marks.changed == nil || replacements.writer != nil || x.view.TracksRows() ||
 		x.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed") {
 		return false, nil
 	}
@@ -197,7 +197,7 @@ func (x *execution) patchUpdated(
 func (x *execution) copyRows(w *datafile.Writer, source rows.Source, f File, e *fileEdit) error {
 	o := datafile.ReadOptions{
 		Allocator: x.o.Files.Allocator, Among: deletionvector.Range(0, e.records).AndNot(e.allDeleted),
-		Tracking: x.view.tracksRows(), Zone: x.view.Zone,
+		Tracking: x.view.TracksRows(), Zone: x.view.Zone,
 	}
 	n, err := w.CopyRows(source, f.Add, o)
 	if err == nil && n != e.copiedRows {

@@ -15,9 +15,9 @@ type insertRules = func(*action.Protocol, *action.Metadata) (*datafile.Table, er
 // transaction that finds too few moves to a sandbox, whose changes are executions.
 func (x *execution) insertRules(ctx context.Context) insertRules {
 	if x.dry {
-		return x.table.Trying
+		return x.Table.Trying
 	}
 	return func(p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
-		return x.table.Inserting(ctx, p, m)
+		return x.Table.Inserting(ctx, p, m)
 	}
 }

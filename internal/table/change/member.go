@@ -20,7 +20,7 @@ import (
 
 // A member is a request of an upsert, checked against one definition of the table.
 type member struct {
-	*request
+	*Request
 	upsert  *upsert
 	refused error // why the request takes no part; nil if it does
 
@@ -255,7 +255,7 @@ func inRows(err error, taken []int) error {
 }
 
 // withoutInstructions returns the batch without the columns that only say what to do with its rows.
-func (r *request) withoutInstructions(table *schema.Table) arrow.RecordBatch {
+func (r *Request) withoutInstructions(table *schema.Table) arrow.RecordBatch {
 	if r.o.Deleted == "" && r.o.OrderBy == "" && r.o.Unchanged == "" {
 		r.batch.Retain()
 		return r.batch

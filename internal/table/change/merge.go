@@ -81,7 +81,7 @@ func (c *MergeCall) compile(v *View, existing *schema.Table) error {
 	})
 	if err == nil {
 		c.table = existing
-	} else if !isAboutRow(err) && !host.IsPanic(err) {
+	} else if !IsAboutRow(err) && !host.IsPanic(err) {
 		err = &StatementError{err}
 	}
 	return err
@@ -115,15 +115,15 @@ func (c *MergeCall) addColumns(v *View) ([]action.Action, error) {
 	return growth, v.define(grown)
 }
 
-// inFiles carries out the call by itself.
-func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
+// InFiles carries out the call by itself.
+func (c *MergeCall) InFiles(ctx context.Context, t Target) (Result, error) {
 	o := c.o
 	if c.DryRun {
 		o.Actions = nil
 	}
 	x := newExecution(t, o)
 	x.dry = c.DryRun
-	x.small = c.source.NumRows() <= maxCallRows
+	x.small = c.source.NumRows() <= MaxMemoryRows
 	var w *mergeWork
 	x.workFor = func(v *View) (Work, error) {
 		existing := v.Schema
@@ -139,17 +139,16 @@ func (c *MergeCall) inFiles(ctx context.Context, t Target) (Result, error) {
 	}
 	result, err := x.run(ctx, x.attempt)
 	switch {
-	case isAboutRow(err): // the counts are those of the search, but no row has changed
+	case IsAboutRow(err): // the counts are those of the search, but no row has changed
 		result = Result{Attempts: result.Attempts, Conflicts: result.Conflicts}
 	case err == nil && c.DryRun:
-		setRows(&result, w.total.result())
+		SetRows(&result, w.total.result())
 	}
 	return result, err
 }
 
-// Merge carries out a MERGE, and commits it. A small one shares a version with the transactions that are under way.
-func (s *Transactor) Merge(ctx context.Context, c *MergeCall) (Result, error) {
-	shared := func(tx *Tx) (Result, error) { return tx.Merge(ctx, c) }
-	alone := func(t Target) (Result, error) { return c.inFiles(ctx, t) }
-	return s.change(ctx, c.o, shared, &statement{operation: "MERGE", merge: c, alone: alone})
-}
+// Options returns the options of the call, without the parameters.
+func (c *MergeCall) Options() Options { return c.o }
+
+// Operation returns MERGE.
+func (c *MergeCall) Operation() string { return "MERGE" }

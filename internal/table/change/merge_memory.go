@@ -10,29 +10,23 @@ import (
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
-// Merge carries out a MERGE within the transaction.
-func (tx *Tx) Merge(ctx context.Context, c *MergeCall) (Result, error) {
-	edit := func() (overlay.Edit, Result, error) { return c.inMemory(ctx, tx) }
-	return tx.write(ctx, edit, func(t Target) (Result, error) { return c.inFiles(ctx, t) })
-}
-
-// inMemory works out a MERGE whose rows a transaction can look up by their keys.
-func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Result, err error) {
-	v := tx.snapshot.View
-	if c.source.NumRows() > maxTxRows || c.newColumns(v) != nil || c.DryRun || c.Confirm != nil {
-		return e, Result{}, errNeedsFiles
+// InMemory is described at [Memory]. It works out a MERGE whose rows can be looked up by their keys.
+func (c *MergeCall) InMemory(ctx context.Context, m Memory) (e overlay.Edit, _ Result, err error) {
+	v := m.View
+	if c.source.NumRows() > MaxMemoryRows || c.newColumns(v) != nil || c.DryRun || c.Confirm != nil {
+		return e, Result{}, overlay.ErrNeedsFiles
 	}
 	if err := c.compile(v, v.Schema); err != nil {
 		return e, Result{}, err
 	}
 	if c.compiled.Keys == nil || c.compiled.MayBeChanged != nil {
-		return e, Result{}, errNeedsFiles
+		return e, Result{}, overlay.ErrNeedsFiles
 	}
 	chosen, err := overlay.ByKeys(c.compiled.KeyColumns, c.compiled.KeyValues)
 	if err != nil {
 		return e, Result{}, err
 	}
-	old, err := tx.readForWrite(ctx, chosen)
+	old, err := m.Read(ctx, chosen)
 	if err != nil {
 		return e, Result{}, err
 	}
@@ -47,12 +41,12 @@ func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Res
 	if e, err = removal(v, chosen, old, func(i int) bool { return d.Clauses[i] == nil }); err != nil {
 		return e, Result{}, err
 	}
-	if e.New, err = c.updatedInMemory(tx, old, d); err != nil {
+	if e.New, err = c.updatedInMemory(m, old, d); err != nil {
 		return e, Result{}, err
 	}
 	counts := Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}
 	err = c.eachInserted(v, slices.Values(d.Matches), func(inserted arrow.RecordBatch) error {
-		rows, err := keepRows(inserted, &tx.room)
+		rows, err := m.Room.Keep(inserted)
 		e.New = append(e.New, rows...)
 		counts.RowsInserted += inserted.NumRows()
 		return err
@@ -60,31 +54,8 @@ func (c *MergeCall) inMemory(ctx context.Context, tx *Tx) (e overlay.Edit, _ Res
 	return e, counts, err
 }
 
-// removal returns the edit that removes the old rows of a selector, except those that stay.
-func removal(v *View, chosen *overlay.Selector, old []*overlay.Row, stays func(int) bool) (e overlay.Edit, err error) {
-	var staying []*overlay.Row
-	for i, row := range old {
-		if stays(i) {
-			staying = append(staying, row)
-		}
-	}
-	if len(staying) < len(old) && v.appendOnly() {
-		return e, ErrAppendOnly
-	}
-	if e.Removes, err = chosen.WithoutKeysOf(staying); err != nil {
-		return e, err
-	}
-	if e.Old, err = e.Removes.Filter(old); err != nil {
-		return e, err
-	}
-	if len(e.Old)+len(staying) != len(old) { // a key has several rows, and only some of them stay
-		return e, errNeedsFiles
-	}
-	return e, nil
-}
-
 // updatedInMemory returns the rows that take the places of old ones.
-func (c *MergeCall) updatedInMemory(tx *Tx, old []*overlay.Row, d *clauses.Decision) ([]*overlay.Row, error) {
+func (c *MergeCall) updatedInMemory(m Memory, old []*overlay.Row, d *clauses.Decision) ([]*overlay.Row, error) {
 	var replaced []*overlay.Row
 	var updates rowUpdates
 	for i, clause := range d.Clauses {
@@ -96,7 +67,7 @@ func (c *MergeCall) updatedInMemory(tx *Tx, old []*overlay.Row, d *clauses.Decis
 	if len(replaced) == 0 {
 		return nil, nil
 	}
-	return tx.replacements(replaced, func(batch arrow.RecordBatch) (arrow.RecordBatch, error) {
-		return c.updatedRows(tx.snapshot.View, batch, updates)
+	return m.replace(replaced, func(batch arrow.RecordBatch) (arrow.RecordBatch, error) {
+		return c.updatedRows(m.View, batch, updates)
 	})
 }

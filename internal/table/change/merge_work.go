@@ -147,7 +147,7 @@ func (w *mergeWork) candidates(ctx context.Context, v *View, f File) (found []ke
 			return nil, 0, err
 		}
 		var hits []keys.Match
-		counted, err := v.eachHit(ctx, compiled, filePart{Add: f.Add}, func(hit rows.Hit) error {
+		counted, err := v.eachHit(ctx, compiled, FilePart{Add: f.Add}, func(hit rows.Hit) error {
 			hits = append(hits, keys.Match{Row: hit.Row, Key: keys.None}) // the clauses decide if it is unsure
 			return nil
 		})

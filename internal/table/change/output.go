@@ -236,7 +236,7 @@ func (x *execution) cleanUp(ctx context.Context) {
 	for _, e := range x.edits {
 		e.releaseRows()
 	}
-	store, table := x.store, x.table
+	store, table := x.store, x.Table
 	files := slices.Clone(x.unused)
 	named := func(name string) bool { return x.protectedVectors[name] }
 	vectors := slices.DeleteFunc(slices.Clone(x.vectorFiles), named)

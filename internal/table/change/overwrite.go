@@ -36,20 +36,20 @@ func Overwrite(
 	case o.Where == "" && len(o.Args) > 0:
 		return Result{}, errors.New("the overwrite has Args, but no predicate Where")
 	}
-	ctx = t.table.Cleanups.Adopt(ctx)
+	ctx = t.Table.Cleanups.Adopt(ctx)
 	w := &overwrite{o: o}
 	w.rows = load.Load{
 		Batches: batches, Once: true, AddColumns: o.AddColumns, Options: o.Files,
-		Source: t.table.Source, Report: t.table.Report,
+		Source: t.Table.Source, Report: t.Table.Report,
 		Table: func(ctx context.Context, p *action.Protocol, m *action.Metadata) (*datafile.Table, error) {
-			table, err := t.table.Inserting(ctx, p, m)
+			table, err := t.Table.Inserting(ctx, p, m)
 			if err != nil || w.where == nil {
 				return table, err
 			}
 			return table.Requiring("the predicate of the overwrite: "+shortened(w.text), w.where)
 		},
 	}
-	reply := t.beginAnswer()
+	reply := t.BeginAnswer()
 	defer func() {
 		w.rows.Finish(ctx, err)
 		err = reply(ctx, o.Actions, err) // the other writer may have been an earlier copy of this batch
@@ -68,7 +68,7 @@ func Overwrite(
 		w.checked = x.first
 		err := w.prepare(ctx, v)
 		if t.sandbox != nil {
-			w.checked, err = t.sandbox.x.overwrites.check(v, w.text, w.rows.SawRows, err)
+			w.checked, err = t.sandbox.x.Runs.check(v, w.text, w.rows.SawRows, err)
 		}
 		if err != nil {
 			return nil, err

@@ -62,7 +62,7 @@ func (v *View) checkSameColumns(old *conflict.Transaction) error {
 	if path == "" {
 		return nil
 	}
-	c := rowConflict(conflict.MetadataChanged, v.Txn.ReadVersion)
+	c := RowConflict(conflict.MetadataChanged, v.Txn.ReadVersion)
 	c.Reason = conflict.MetadataChange
 	return &outdatedError{conflict: c, since: old.ReadVersion, what: "have renamed or dropped column " + path}
 }
@@ -103,14 +103,14 @@ func (x *execution) checkSameRows(
 	kind, err := x.compareRows(ctx, old, read, files)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return notCommitted(ctx)
+		return NotCommitted(ctx)
 	case err != nil:
 		kind = conflict.ConcurrentWrite
 		what = fmt.Sprintf("may %s (%s)", what, err)
 	case kind == 0:
 		return nil
 	}
-	c := rowConflict(kind, x.view.Txn.ReadVersion)
+	c := RowConflict(kind, x.view.Txn.ReadVersion)
 	c.NameRead(0, read)
 	return &outdatedError{conflict: c, since: old.ReadVersion, what: what}
 }
@@ -128,13 +128,13 @@ func (x *execution) compareRows(
 	}
 	if x.sandbox != nil { // its files have the transaction's own writes
 		var err error
-		if files, err = x.table.FilesFor(ctx, v.Txn, &live.Need{}, read); err != nil {
+		if files, err = x.Table.FilesFor(ctx, v.Txn, &live.Need{}, read); err != nil {
 			return 0, err
 		}
 	}
 	then := *v.Txn // the read has the names of the newer definition
 	then.ReadVersion = old.ReadVersion
-	before, err := x.table.FilesFor(ctx, &then, &live.Need{}, read)
+	before, err := x.Table.FilesFor(ctx, &then, &live.Need{}, read)
 	if err != nil {
 		return 0, err
 	}
@@ -168,21 +168,21 @@ func (x *execution) compareRows(
 // rowsOnlyIn returns the rows that match a read, and are live in one list of files but not in another.
 func (x *execution) rowsOnlyIn(
 	ctx context.Context, read conflict.Read, own, other []File,
-) (matching []*filePart, rows int64, err error) {
+) (matching []*FilePart, rows int64, err error) {
 	v := x.view
 	where, err := v.compile(read)
 	if err != nil {
 		return nil, 0, err
 	}
-	parts, err := v.partsOnlyIn(ctx, own, other)
+	parts, err := v.PartsOnlyIn(ctx, own, other)
 	if err != nil {
 		return nil, 0, err
 	}
 	for i := range parts {
 		matching = append(matching, &parts[i])
 	}
-	little := func(*filePart) int64 { return littleBytes }
-	err = eachInBudget(ctx, x, matching, little, func(ctx context.Context, p *filePart) error {
+	little := func(*FilePart) int64 { return littleBytes }
+	err = eachInBudget(ctx, x, matching, little, func(ctx context.Context, p *FilePart) error {
 		marks, err := v.searchRows(ctx, where, File{Add: p.Add})
 		if p.among != nil {
 			marks.Rows = marks.Rows.AndNot(marks.Rows.AndNot(p.among))
@@ -193,7 +193,7 @@ func (x *execution) rowsOnlyIn(
 	if err != nil {
 		return nil, 0, err
 	}
-	matching = slices.DeleteFunc(matching, func(p *filePart) bool { return p.among.Cardinality() == 0 })
+	matching = slices.DeleteFunc(matching, func(p *FilePart) bool { return p.among.Cardinality() == 0 })
 	for _, p := range matching {
 		rows += p.among.Cardinality()
 	}
@@ -202,11 +202,11 @@ func (x *execution) rowsOnlyIn(
 
 // sumOfHashes returns a fingerprint of some rows that doesn't depend on their order, and takes no memory for them.
 // It fails for a file that has a column whose type Arrow lacks, such as geometry. In other files, that column is NULL.
-func (x *execution) sumOfHashes(ctx context.Context, seed maphash.Seed, parts []*filePart) (uint64, error) {
+func (x *execution) sumOfHashes(ctx context.Context, seed maphash.Seed, parts []*FilePart) (uint64, error) {
 	v := x.view
 	var sum atomic.Uint64
-	size := func(p *filePart) int64 { return p.Size }
-	err := eachInBudget(ctx, x, parts, size, func(ctx context.Context, p *filePart) error {
+	size := func(p *FilePart) int64 { return p.Size }
+	err := eachInBudget(ctx, x, parts, size, func(ctx context.Context, p *FilePart) error {
 		source, leave, err := v.enterReading(ctx, p.Add)
 		if err != nil {
 			return err

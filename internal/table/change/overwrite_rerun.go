@@ -28,12 +28,15 @@ type overwriteID struct {
 	number    int // among those with that predicate
 }
 
-// endRun must be called after each run, with the version that it has read.
-func (g *overwriteGuard) endRun(version *conflict.Transaction) {
+// EndRun must be called after each run, with the version that it has read.
+func (g *overwriteGuard) EndRun(version *conflict.Transaction) {
 	g.first = cmp.Or(g.first, version)
 	clear(g.overwrites)
 	g.hasRead.Store(false)
 }
+
+// NoteRead records that the current run has scanned or counted rows.
+func (g *overwriteGuard) NoteRead() { g.hasRead.Store(true) }
 
 var errStreamExhausted = fmt.Errorf("%w: the transaction's function was called again, and the stream of its overwrite "+
 	"no longer has rows. Nothing was written: create the stream within the function", conflict.ErrConflict)

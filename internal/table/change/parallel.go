@@ -44,7 +44,7 @@ func eachFile[T any](ctx context.Context, atOnce int, files []T, f func(context.
 func eachInBudget[T any](
 	ctx context.Context, x *execution, files []T, size func(T) int64, f func(context.Context, T) error,
 ) error {
-	work := x.table.Cache.Work()
+	work := x.Table.Cache.Work()
 	memory := work.Series()
 	heaviest := work.Spare() / budget.LeastFiles
 	reserve := func(ctx context.Context, file T) (*budget.Lease, error) {
@@ -55,7 +55,7 @@ func eachInBudget[T any](
 		return memory.Next(ctx, budget.Need{Kind: budget.File, Bytes: bytes})
 	}
 	ctx = context.WithValue(ctx, memoryKey{}, callMemory{series: memory, reading: x.newGate()})
-	atOnce := pagedFilesAtOnce(x.table.Source)
+	atOnce := pagedFilesAtOnce(x.Table.Source)
 	if x.o.Workers > 0 {
 		atOnce = min(atOnce, x.o.Workers)
 	}
@@ -157,7 +157,7 @@ func (x *execution) writeBytes() int64 { return cmp.Or(x.o.Files.MemoryBytes, bu
 
 // gateBytes returns the memory for decoding whole rows, or for encoding them. Each gets half of the write's buffers.
 // Programs often limit only the table, so it stays within that limit, too.
-func (x *execution) gateBytes() int64 { return min(x.writeBytes()/2, x.table.Cache.Work().Spare()) }
+func (x *execution) gateBytes() int64 { return min(x.writeBytes()/2, x.Table.Cache.Work().Spare()) }
 
 // newGate returns a gate for decoding or encoding whole rows, which takes many times their stored size.
 func (x *execution) newGate() *budget.Gate {

@@ -26,7 +26,7 @@ import (
 // mayPlace reports whether the upsert may write new rows to the places of old ones. Row ids would need columns of their
 // own, and a transaction has to keep new rows apart from copies.
 func (u *upsert) mayPlace() bool {
-	return u.rows != nil && u.view.sandbox == nil && !u.view.tracksRows() &&
+	return u.rows != nil && u.view.sandbox == nil && !u.view.TracksRows() &&
 		!u.view.Txn.Metadata.Enabled("delta.enableDeletionVectors")
 }
 

@@ -40,7 +40,7 @@ func Run(ctx context.Context, t Target, w ByPredicate, o Options) (Result, error
 	return x.run(ctx, x.attempt)
 }
 
-var errNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")
+var ErrNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")
 
 // An execution is a change that is being carried out.
 type execution struct {
@@ -76,22 +76,25 @@ type execution struct {
 	first *conflict.Transaction // the newest version when the call began; nil unless once is set, and in a sandbox
 }
 
-// execute is like [Run] for work that doesn't depend on the table's definition.
-func execute(ctx context.Context, t Target, o Options, w Work) (Result, error) {
+// execute is like [Run] for any work. workFor is as in [execution].
+func execute(ctx context.Context, t Target, o Options, workFor func(*View) (Work, error)) (Result, error) {
 	x := newExecution(t, o)
-	x.workFor = func(*View) (Work, error) { return w, nil }
+	x.workFor = workFor
 	return x.run(ctx, x.attempt)
 }
 
 func newExecution(t Target, o Options) *execution {
 	clock := cmp.Or[retry.Clock](o.Clock, retry.Machine)
-	if t.budget == nil {
-		t.budget = t.newBudget(o)
+	if t.Budget == nil {
+		t.Budget = t.NewBudget(o)
+	}
+	if t.Runs != nil {
+		t.proofs = &t.Runs.proofs
 	}
 	if t.proofs == nil {
 		t.proofs = &proofs{}
 	}
-	x := &execution{Target: t, store: t.table.Source.Table, o: o, clock: clock, began: clock.Now()}
+	x := &execution{Target: t, store: t.Table.Source.Table, o: o, clock: clock, began: clock.Now()}
 	x.rewriting = x.newGate()
 	x.replacing = budget.NewGate(maxPagedFiles, x.gateBytes()/2)
 	return x
@@ -99,10 +102,10 @@ func newExecution(t Target, o Options) *execution {
 
 // run repeats an attempt after conflicts, and then cleans up.
 func (x *execution) run(ctx context.Context, attempt func(context.Context) error) (Result, error) {
-	ctx = x.table.Cleanups.Adopt(ctx)
+	ctx = x.Table.Cleanups.Adopt(ctx)
 	if x.sandbox != nil {
 		if !x.sandbox.changing.TryLock() { // waiting would never end if the running change has made this call
-			return Result{}, errChangeRunning
+			return Result{}, ErrChangeRunning
 		}
 		defer x.sandbox.changing.Unlock()
 		defer x.cleanUp(ctx)
@@ -111,21 +114,17 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 	}
 	defer x.cleanUp(ctx)
 	policy := retry.Policy{
-		Budget: x.budget, Clock: x.clock, Random: x.o.Random, Turns: x.table.Turns, IsForeign: x.table.IsForeign,
-	}
-	if x.group != nil {
-		policy.GivesWay = x.group.givesWay
+		Budget: x.Budget, Clock: x.clock, Random: x.o.Random, Turns: x.Table.Turns, IsForeign: x.Table.IsForeign,
+		GivesWay: x.GivesWay,
 	}
 	next := func() error {
-		// Only the attempt after the first loss reserves rows. Later ones have a claim, and the queue may be waiting
-		// for that claim, so they must not wait for the queue.
-		if len(x.result.Conflicts) == 1 {
-			defer x.reserveReads(ctx)()
+		if lost := x.result.Conflicts; len(lost) > 0 && x.Reserve != nil && x.view != nil {
+			defer x.Reserve(ctx, Loss{x.view, x.lastReads, lost, x.clock.Now().Sub(x.began), x.Budget})()
 		}
 		return attempt(ctx)
 	}
 	var err error
-	answer := x.table.Do(ctx, func(c *live.Call) error {
+	answer := x.Table.Do(ctx, func(c *live.Call) error {
 		x.call = c
 		if x.once {
 			var failed error
@@ -137,7 +136,7 @@ func (x *execution) run(ctx context.Context, attempt func(context.Context) error
 			x.view = nil
 		}
 		err = policy.Do(ctx, next, x.noteConflict)
-		if err == errAlone {
+		if err == ErrAlone {
 			c.PassOn()
 		}
 		if errors.Is(err, conflict.ErrCleanedUp) && !x.once { // the log has contradicted the version
@@ -159,24 +158,6 @@ func (x *execution) noteConflict(err error) bool {
 	}
 	x.result.Conflicts = append(x.result.Conflicts, c)
 	return true
-}
-
-// reserveReads reserves the rows that a slow change has read, if it commits alone and has lost. If that isn't possible,
-// the change goes on without a reservation.
-func (x *execution) reserveReads(ctx context.Context) (release func()) {
-	took := x.clock.Now().Sub(x.began)
-	if x.group != nil || x.reservations == nil || x.view == nil || took < rerunTimeout {
-		return func() {}
-	}
-	reads := footprintOfReads(x.view, x.lastReads)
-	reads.lostToAppend = lostToAppend(x.result.Conflicts)
-	loss := x.result.Conflicts[0]
-	reads.ignoresAppends = loss.Isolation.Level == conflict.WriteSerializable && !loss.Winner.BlindAppend
-	r := x.reservations.ask(reads)
-	if r.await(ctx, x.budget) == nil {
-		r.limitTo(took)
-	}
-	return r.release
 }
 
 // attempt does what is left to do, and commits it. It takes two round trips if the search needs none: one for all
@@ -211,8 +192,8 @@ func (x *execution) commit(ctx context.Context, txn *conflict.Transaction) error
 	txn.OwnVersion = x.o.OwnVersion
 	txn.Members = x.plan.members
 	x.lastReads = txn.Reads
-	if x.group != nil {
-		x.group.preparing = time.Since(x.group.began)
+	if x.OnCommit != nil {
+		x.OnCommit()
 	}
 	committed, err := x.call.Commit(ctx, txn)
 	if err == nil || errors.Is(err, conflict.ErrOutcomeUnknown) {
@@ -305,7 +286,7 @@ func (x *execution) begin(ctx context.Context) (files []File, err error) {
 				return nil, failed
 			}
 		} else if x.definition.Same(live.DefinitionOf(txn)) {
-			x.view = x.view.at(txn)
+			x.view = x.view.At(txn)
 			return files, x.bindReads()
 		}
 	}
@@ -353,7 +334,7 @@ func (x *execution) poll(ctx context.Context) error {
 func (x *execution) planFor(ctx context.Context, txn *conflict.Transaction) error {
 	x.discardAll()
 	x.definition, x.view = live.DefinitionOf(txn), nil
-	v, err := newView(x.Target, txn)
+	v, err := NewView(x.Target, txn)
 	if err != nil {
 		return err
 	}

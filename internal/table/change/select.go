@@ -81,12 +81,12 @@ func (v *View) searchFor(columns []*schema.Column, values []arrow.Array) *keys.S
 // eachHit calls found for the rows of a part that match a read, until it returns an error. It returns the number of
 // rows in the file's footer, or perhaps 0 if no row matches.
 func (v *View) eachHit(
-	ctx context.Context, c *compiledRead, part filePart, found func(rows.Hit) error,
+	ctx context.Context, c *compiledRead, part FilePart, found func(rows.Hit) error,
 ) (fileRows int64, err error) {
 	if c.keys != nil {
 		var matches []keys.Match
 		matches, fileRows, err = c.keys.Live(ctx, part.Add)
-		matches = slices.DeleteFunc(matches, func(m keys.Match) bool { return !part.has(m.Row) })
+		matches = slices.DeleteFunc(matches, func(m keys.Match) bool { return !part.Has(m.Row) })
 		if err != nil || len(matches) == 0 {
 			return 0, err
 		}

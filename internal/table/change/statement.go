@@ -1,81 +1,69 @@
 package change
 
 import (
-	"slices"
+	"context"
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/predicate"
+	"github.com/deltaskip/deltaskip/internal/data/confirm"
+	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
-// A statement is a call of Delete, Update or Merge that runs as a transaction, to share a version.
-type statement struct {
-	operation string     // DELETE, UPDATE or MERGE
-	merge     *MergeCall // nil for the others, which have the next two
-	where     string
-	args      []any
-	alone     func(Target) (Result, error) // carries it out by itself
+// A Statement is a DELETE or an UPDATE in SQL, whose parameters are in its options.
+type Statement struct {
+	Where   string
+	Set     Setter // nil for a DELETE
+	Options Options
 }
 
-// describe gives the effect of some transactions its history. statements are those among them that are statements. If
-// all are of one kind, the version gets their operation, as if one statement had all predicates.
-func (e *effect) describe(members int, statements []*statement) error {
-	e.planned.members = members
-	if slices.ContainsFunc(statements, func(s *statement) bool { return s.merge != nil }) {
-		e.described = historyOfMerges(members, statements)
-		return nil
+// Operation returns DELETE or UPDATE.
+func (s Statement) Operation() string { return s.work().Operation() }
+
+func (s Statement) work() ByPredicate {
+	if s.Set == nil {
+		return &Deletion{Where: conflict.Read{SQL: s.Where}}
 	}
-	e.described = transactionHistory(e.view.Txn.Metadata, len(e.removed) > 0, int64(len(e.added)))
-	if len(statements) == 0 || len(e.removed) == 0 {
-		return nil
-	}
-	where, err := unionOf(e.view, statements)
-	if err != nil {
-		return err
-	}
-	e.described.parameters = predicateOf(where)
-	name := statements[0].operation
-	differs := func(s *statement) bool { return s.operation != name }
-	if len(statements) == members && !slices.ContainsFunc(statements, differs) {
-		e.described = predicateHistory(name, predicateOf(where))
-	}
-	return nil
+	return &Updating{Where: conflict.Read{SQL: s.Where}, Set: s.Set, Allocator: s.Options.Files.Allocator}
 }
 
-// historyOfMerges is the history if some statements are MERGEs. It has their conditions only if all members are MERGEs
-// with the same ones. Otherwise a reader of the history would take a part for the whole.
-func historyOfMerges(members int, statements []*statement) history {
-	var source int64
-	same := len(statements) == members
-	for _, s := range statements {
-		if s.merge == nil {
-			same = false
-			continue
-		}
-		source += s.merge.source.NumRows()
-		same = same && s.merge.hasConditionsOf(statements[0].merge)
-	}
-	if same {
-		return mergeHistory(statements[0].merge.parameters(), source)
-	}
-	return mergeHistory(nil, source)
+// InFiles carries out the statement by itself.
+func (s Statement) InFiles(ctx context.Context, t Target) (Result, error) {
+	return Run(ctx, t, s.work(), s.Options)
 }
 
-// unionOf returns the OR of the predicates of statements, with the values of their parameters.
-func unionOf(v *View, statements []*statement) (conflict.Read, error) {
-	if first := statements[0]; len(statements) == 1 && len(first.args) == 0 {
-		return conflict.Read{SQL: first.where}, nil
-	}
-	var all []predicate.Expr
-	seen := map[string]bool{}
-	for _, s := range statements {
-		read, err := v.parse(s.where, s.args)
-		if err != nil {
-			return conflict.Read{}, err
+// InMemory is described at [Memory].
+func (s Statement) InMemory(ctx context.Context, m Memory) (e overlay.Edit, _ Result, err error) {
+	if s.Set == nil {
+		e, err := s.removing(ctx, m)
+		if confirm.IsLoss(err) { // a sandbox may not need the rows, and reports the error if it does
+			err = overlay.ErrNeedsFiles
 		}
-		if text := read.String(); !seen[text] {
-			seen[text] = true
-			all = append(all, read.Expr)
-		}
+		return e, Result{RowsDeleted: int64(len(e.Old))}, err
 	}
-	return conflict.Read{Expr: predicate.AnyOf(all...)}, nil
+	if err := s.Set.Prepare(m.Schema, m.Txn.Env); err != nil {
+		return e, Result{}, err
+	}
+	if e, err = s.removing(ctx, m); err != nil || len(e.Old) == 0 {
+		return e, Result{}, err
+	}
+	u := &Updating{Set: s.Set}
+	apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) { return u.apply(ctx, m.View, old) }
+	if e.New, err = m.replace(e.Old, apply); err != nil {
+		return e, Result{}, fmt.Errorf("updating rows: %w", err)
+	}
+	return e, Result{RowsDeleted: int64(len(e.Old)), RowsReplaced: int64(len(e.New))}, nil
+}
+
+// removing returns the edit that removes the rows of the predicate.
+func (s Statement) removing(ctx context.Context, m Memory) (e overlay.Edit, err error) {
+	if m.appendOnly() {
+		return e, ErrAppendOnly
+	}
+	if e.Removes, err = m.selectWhere(s.Where, s.Options.Args, m.Bind); err != nil {
+		return e, overlay.ErrNeedsFiles
+	}
+	e.Old, err = m.Read(ctx, e.Removes)
+	return e, err
 }

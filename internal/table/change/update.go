@@ -73,7 +73,7 @@ func (u *Updating) find(ctx context.Context, v *View, f File, replacements *repl
 	}
 	marks.updated = marks.Rows
 	apply := func(old arrow.RecordBatch) (arrow.RecordBatch, error) {
-		updated, err := u.Apply(ctx, v, old)
+		updated, err := u.apply(ctx, v, old)
 		if err != nil {
 			return nil, filename.Wrap("updating rows of", f.Path, err)
 		}
@@ -107,7 +107,7 @@ func replaceRows(
 		return err
 	}
 	defer leave()
-	read := datafile.ReadOptions{Allocator: mem, Among: marks.updated, Tracking: v.tracksRows(), Zone: v.Zone}
+	read := datafile.ReadOptions{Allocator: mem, Among: marks.updated, Tracking: v.TracksRows(), Zone: v.Zone}
 	marks.changed, marks.held = &changedColumns{}, source.Table
 	var live int64
 	for old, err := range v.Files.Read(ctx, source, f.Add, read) {
@@ -145,8 +145,8 @@ func (c *changedColumns) note(old, updated arrow.RecordBatch) {
 	}
 }
 
-// Apply returns the updated rows in their stored form.
-func (u *Updating) Apply(ctx context.Context, v *View, old arrow.RecordBatch) (arrow.RecordBatch, error) {
+// apply returns the updated rows in their stored form.
+func (u *Updating) apply(ctx context.Context, v *View, old arrow.RecordBatch) (arrow.RecordBatch, error) {
 	table, err := v.forUpdates()
 	if err != nil {
 		return nil, err

@@ -100,7 +100,7 @@ func (u *upsert) readOldRows(
 	all := v.Files.ArrowSchema()
 	o := datafile.ReadOptions{
 		Allocator: u.mem, Columns: make([]string, len(u.read)), Among: positions,
-		Tracking: v.tracksRows(), Zone: v.Zone,
+		Tracking: v.TracksRows(), Zone: v.Zone,
 	}
 	for i, c := range u.read {
 		o.Columns[i] = all.Field(c).Name

@@ -12,9 +12,9 @@ import (
 // [live.Table.Do] confirms that the version is the newest. Then each member takes one of three routes:
 //
 //	final        It would erase a value of a stored row, so it is refused.
-//	afterGroup   It would only erase a value that an earlier member writes. That member may never commit, so the call
+//	AfterGroup   It would only erase a value that an earlier member writes. That member may never commit, so the call
 //	             waits for the outcome. Later members with one of its keys wait, too, and so stay in order.
-//	sameGroup    The others begin again at once. A refused member may have hidden a loss, which the next pass finds.
+//	AtOnce       The others begin again at once. A refused member may have hidden a loss, which the next pass finds.
 //
 // A row that a member replaces without naming it is a loss, too (upsert_match.go).
 
@@ -62,25 +62,25 @@ func (u *upsert) settleLosses() error {
 }
 
 // answersAfterLosses returns the answers of an upsert that has ended with errLosses.
-func (u *upsert) answersAfterLosses(result Result) []answer {
+func (u *upsert) answersAfterLosses(result Result) []Answer {
 	hasLoss := make([]bool, len(u.members))
 	for _, loss := range u.outcome.losses {
 		hasLoss[u.steps[loss.step].member] = true
 	}
 	waiting := map[int32]bool{} // the keys of the members that wait
 	waits := func(key int32) bool { return key != keys.None && waiting[key] }
-	answers := make([]answer, len(u.members))
+	answers := make([]Answer, len(u.members))
 	for i, one := range u.members {
 		switch {
 		case u.refusals[one] != nil:
-			answers[i] = answer{Attempts: result.Attempts, err: u.refusals[one]}
+			answers[i] = Answer{Attempts: result.Attempts, Err: u.refusals[one]}
 		case hasLoss[i] || slices.ContainsFunc(one.keyOf, waits):
-			answers[i].route = afterGroup
+			answers[i].Again = AfterGroup
 			for _, key := range one.keyOf {
 				waiting[key] = true
 			}
 		default:
-			answers[i].route = sameGroup
+			answers[i].Again = AtOnce
 		}
 	}
 	return answers

@@ -103,7 +103,7 @@ func (u *upsert) release() {
 }
 
 // prepare admits the requests, and prepares the search. It only fails if none of them can be carried out.
-func (u *upsert) prepare(requests []*request) error {
+func (u *upsert) prepare(requests []*Request) error {
 	first := requests[0]
 	u.mem = zeroed.Allocator(first.o.Files.Allocator)
 	u.found = map[action.Key]oldRows{}
@@ -121,7 +121,7 @@ func (u *upsert) prepare(requests []*request) error {
 		return err
 	}
 	if len(u.members) > 1 && u.readsUnfinishedValues() {
-		return errAlone
+		return ErrAlone
 	}
 	o := keys.SearchOptions{
 		TableID: u.view.Txn.Metadata.ID, Schema: u.view.Schema, Source: u.view.Source, Cache: u.view.table.Cache,
@@ -134,7 +134,7 @@ func (u *upsert) prepare(requests []*request) error {
 }
 
 // admit makes the members and their steps.
-func (u *upsert) admit(requests []*request) error {
+func (u *upsert) admit(requests []*Request) error {
 	var total int64
 	for _, r := range requests {
 		total += r.batch.NumRows()
@@ -144,7 +144,7 @@ func (u *upsert) admit(requests []*request) error {
 	}
 	u.keys = keys.NewSet(u.keyColumns, int(total))
 	for _, r := range requests {
-		one := &member{request: r, upsert: u}
+		one := &member{Request: r, upsert: u}
 		one.refused = host.Guard(one.admit)
 		u.members = append(u.members, one)
 	}
@@ -163,7 +163,7 @@ func (u *upsert) readsUnfinishedValues() bool {
 }
 
 // findKeyColumns looks up the key columns of a request.
-func (u *upsert) findKeyColumns(r *request) error {
+func (u *upsert) findKeyColumns(r *Request) error {
 	for _, name := range r.o.Keys {
 		c, err := u.view.Schema.Lookup(name)
 		if err != nil {
@@ -177,11 +177,11 @@ func (u *upsert) findKeyColumns(r *request) error {
 	return nil
 }
 
-// errAlone says that requests can't share a version. The queue splits their group, as for any error of one call.
-var errAlone = errors.New("a call needs a version of its own")
+// ErrAlone says that requests can't share a version. The queue splits their group, as for any error of one call.
+var ErrAlone = errors.New("a call needs a version of its own")
 
 // addColumns adds the columns that a request brings.
-func (u *upsert) addColumns(requests []*request) error {
+func (u *upsert) addColumns(requests []*Request) error {
 	for _, r := range requests {
 		if !r.o.AddColumns {
 			continue
@@ -192,7 +192,7 @@ func (u *upsert) addColumns(requests []*request) error {
 		switch {
 		case err == nil && grown == u.view.definition:
 		case len(requests) > 1: // the calls before it must not see the columns
-			return errAlone
+			return ErrAlone
 		case err != nil:
 			return err
 		default:
@@ -297,7 +297,7 @@ func (u *upsert) concatenate(batches []arrow.RecordBatch) (arrow.RecordBatch, er
 
 // readsOldRows reports whether the rows to write depend on the values or the ids of rows of the table.
 func (u *upsert) readsOldRows() bool {
-	return u.compares || len(u.inherited) > 0 || u.view.tracksRows() && u.rows != nil
+	return u.compares || len(u.inherited) > 0 || u.view.TracksRows() && u.rows != nil
 }
 
 func (u *upsert) plan() plan {
@@ -383,7 +383,7 @@ func (u *upsert) write(o *outcome, write batchSink) error {
 	result := &datafile.Rows{RecordBatch: batch}
 	defer result.Release()
 	inheritsID := func(s int32) bool { return o.replaced[s].origin != noRow && o.old.ids[o.replaced[s].origin] != noID }
-	if u.view.tracksRows() && slices.ContainsFunc(list, inheritsID) {
+	if u.view.TracksRows() && slices.ContainsFunc(list, inheritsID) {
 		ids := array.NewInt64Builder(u.mem)
 		defer ids.Release()
 		for _, s := range list {
@@ -463,19 +463,19 @@ func (u *upsert) changeData(ctx context.Context, files []File, feed *feedWriter)
 
 // answers returns the answers to n requests, given the result of the whole upsert. u may be nil or incomplete after an
 // error.
-func (u *upsert) answers(n int, result Result, err error) []answer {
-	answers := slices.Repeat([]answer{{Result: result, err: err}}, n)
+func (u *upsert) answers(n int, result Result, err error) []Answer {
+	answers := slices.Repeat([]Answer{{Result: result, Err: err}}, n)
 	if u == nil {
 		return answers
 	}
 	if err == errLosses {
 		return u.answersAfterLosses(result)
 	}
-	var admitted []*answer
+	var admitted []*Answer
 	for i, one := range u.members {
 		a := &answers[i]
 		if one.refused != nil {
-			*a = answer{Attempts: result.Attempts, err: one.refused}
+			*a = Answer{Attempts: result.Attempts, Err: one.refused}
 		} else if err == nil {
 			counts := u.outcome.counts[i]
 			a.RowsDeleted = counts.deleted

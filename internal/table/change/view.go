@@ -37,11 +37,11 @@ type View struct {
 	compiled []*compiledRead
 }
 
-// newView prepares for the definition of the table that a transaction reads.
-func newView(t Target, txn *conflict.Transaction) (*View, error) {
+// NewView prepares for the definition of the table that a transaction reads.
+func NewView(t Target, txn *conflict.Transaction) (*View, error) {
 	v := &View{
-		Txn: txn, Source: t.table.Source, Zone: t.table.Zone,
-		table: t.table, sandbox: t.sandbox, proofs: t.proofs, insertRules: t.table.InsertingReserved,
+		Txn: txn, Source: t.Table.Source, Zone: t.Table.Zone,
+		table: t.Table, sandbox: t.sandbox, proofs: t.proofs, insertRules: t.Table.InsertingReserved,
 	}
 	return v, v.define(live.DefinitionOf(txn))
 }
@@ -63,8 +63,11 @@ func (v *View) define(d retry.Definition) error {
 	return nil
 }
 
-// at returns the view of another transaction, which has the same definition of the table.
-func (v *View) at(txn *conflict.Transaction) *View {
+// Definition returns the definition by which the view reads and writes rows.
+func (v *View) Definition() retry.Definition { return v.definition }
+
+// At returns the view of another transaction, which has the same definition of the table.
+func (v *View) At(txn *conflict.Transaction) *View {
 	return &View{
 		Txn: txn, Schema: v.Schema, Files: v.Files, Source: v.Source, Zone: v.Zone,
 		table: v.table, sandbox: v.sandbox, proofs: v.proofs, definition: v.definition,
@@ -78,8 +81,8 @@ var ErrAppendOnly = errors.New(
 
 func (v *View) appendOnly() bool { return v.Txn.Metadata.Enabled("delta.appendOnly") }
 
-// tracksRows reports whether data files can store the ids of rows that are updated or moved.
-func (v *View) tracksRows() bool {
+// TracksRows reports whether data files can store the ids of rows that are updated or moved.
+func (v *View) TracksRows() bool {
 	properties := v.Txn.Metadata.Configuration
 	return v.Txn.Metadata.Enabled("delta.enableRowTracking") ||
 		properties["delta.rowTracking.materializedRowIdColumnName"] != "" &&

@@ -7,7 +7,7 @@
 // An [Edit] removes all rows of a [Selector], and adds new ones. It has the values of both. So whether an edit matters
 // to a read is decided by rows, in memory: [Overlay.Touches].
 //
-// All arrays of this package are copies in the memory of the Go runtime, and are never released.
+// All arrays of this package are copies in the memory of the Go runtime, and are never released. A [Room] limits them.
 //
 // Invariants:
 //

@@ -176,35 +176,35 @@ var bugsOfGroups = []bug{
 // bugsOfBundles are found by TestCallersOfOneProcess.
 var bugsOfBundles = []bug{
 	{
-		name: "bundle: a row that was updated counts as moved", file: "internal/table/change/bundle_check.go",
+		name: "bundle: a row that was updated counts as moved", file: "internal/table/transact/bundle_check.go",
 		old: "slices.IndexFunc(come, r.Equal)", new: "max(slices.IndexFunc(come, r.Equal), 0)",
 	},
 	{
-		name: "bundle: members are not checked against each other", file: "internal/table/change/bundle.go",
+		name: "bundle: members are not checked against each other", file: "internal/table/transact/bundle.go",
 		old: "if t.now == valid && b.writes.Touches(", new: "if false && b.writes.Touches(",
 	},
 	{
-		name: "bundle: rows that others added are ignored", file: "internal/table/change/bundle_check.go",
+		name: "bundle: rows that others added are ignored", file: "internal/table/transact/bundle_check.go",
 		old: "d.gone.Touches(reads...) || d.come.Touches(reads...)", new: "d.gone.Touches(reads...)",
 	},
 	{
-		name: "bundle: rows that others deleted are ignored", file: "internal/table/change/bundle_check.go",
+		name: "bundle: rows that others deleted are ignored", file: "internal/table/transact/bundle_check.go",
 		old: "d.gone.Touches(reads...) || d.come.Touches(reads...)", new: "d.come.Touches(reads...)",
 	},
 	{
-		name: "bundle: a rerun is used again after a lost commit", file: "internal/table/change/bundle.go",
+		name: "bundle: a rerun is used again after a lost commit", file: "internal/table/transact/bundle.go",
 		old: "t.lose(ctx, t.conflictWithVersion(b.snapshot.Txn.ReadVersion, &overlay.Overlay{}))", new: "t.now = valid",
 	},
 	{
-		name: "bundle: the commit has only the reads of writes", file: "internal/table/change/bundle.go",
-		old: "workOf(ctx, x.view, b.writes, b.reads)", new: "workOf(ctx, x.view, b.writes, b.writes.Removes)",
+		name: "bundle: the commit has only the reads of writes", file: "internal/table/transact/bundle.go",
+		old: "Reads: b.reads}", new: "Reads: b.writes.Removes}",
 	},
 	{
-		name: "bundle: every row that was read counts as marked", file: "internal/table/change/tx_effect.go",
-		old: "marksRowsRead: o.Removes.Covers(reads),", new: "marksRowsRead: true,",
+		name: "bundle: every row that was read counts as marked", file: "internal/table/change/effect.go",
+		old: "marksRowsRead = o.Removes.Covers(reads)", new: "marksRowsRead = true",
 	},
 	{
-		name: "bundle: a function's writes count although it refused", file: "internal/table/change/bundle.go",
+		name: "bundle: a function's writes count although it refused", file: "internal/table/transact/bundle.go",
 		old: "	if c.t.tx.refusal == nil {\n		b.writes.Apply", new: "	if true {\n		b.writes.Apply",
 	},
 }

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 // endedByLosing reports whether the bundle has given way or spent its budget.
 func (b *bundle) endedByLosing(err error) bool {
-	losses := b.x.result.Conflicts
+	losses := b.losses
 	return len(losses) > 0 && errors.Is(err, losses[len(losses)-1])
 }
 
@@ -32,13 +32,13 @@ func (b *bundle) sendBackCauses(ctx context.Context) ([]answer, error) {
 	if err != nil {
 		return b.answers(Result{}, err), err
 	}
-	if len(causes) == 0 || b.x.group.again { // the engine may decide by files or statistics
+	if len(causes) == 0 || b.run.again { // the engine may decide by files or statistics
 		causes = all
 	}
 	slices.SortFunc(causes, byAge)
-	losses := b.x.result.Conflicts
+	losses := b.losses
 	for i, t := range causes {
-		t.budget.LoseWith(b.x.budget)
+		t.budget.LoseWith(b.budget)
 		t.lose(ctx, losses[len(losses)-1])
 		if i == 0 && !t.budget.Spent() {
 			t.on(outrun)
@@ -61,7 +61,7 @@ func (b *bundle) causesAmong(ctx context.Context, all []*transaction) ([]*transa
 	if err != nil {
 		return nil, err
 	}
-	otherDefinition := func(t *transaction) bool { return !t.tx.snapshot.definition.Same(b.snapshot.definition) }
+	otherDefinition := func(t *transaction) bool { return !t.tx.snapshot.Definition().Same(b.snapshot.Definition()) }
 	suspects := slices.DeleteFunc(slices.Clone(all), otherDefinition)
 	d, free := b.compare(ctx, b.snapshot.Txn, newest, suspects)
 	defer free()

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"cmp"
@@ -9,13 +9,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/deltaskip/deltaskip/conflict"
-	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
-	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // A query of a transaction is answered in the first way that works:
@@ -102,7 +100,7 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 		return err
 	})
 	if err == nil {
-		tx.t.overwrites.hasRead.Store(true)
+		tx.t.shared.NoteRead()
 		return r, nil
 	} else if !needsFiles(err) {
 		return reply{}, err
@@ -111,12 +109,9 @@ func (tx *Tx) read(ctx context.Context, q scan.Query, counts bool) (r reply, err
 	if err != nil {
 		return reply{}, err
 	}
-	v := scan.At(tx.t.state, s.Version())
+	v := scan.At(tx.t.state, live.VersionOf(s.Txn()))
 	v.FileCount = nil
-	v.Files = func(ctx context.Context, where predicate.Expr) ([]File, error) {
-		_, files, err := s.read(ctx, &live.Need{}, conflict.Read{Expr: where})
-		return files, err
-	}
+	v.Files = s.Files
 	return reply{files: &v}, nil
 }
 
@@ -124,9 +119,9 @@ func (tx *Tx) readInMemory(ctx context.Context, q scan.Query, counts bool) (r re
 	if err := cmp.Or(tx.stillInMemory(), ctx.Err()); err != nil {
 		return r, err
 	}
-	b, err := tx.snapshot.bindQuery(q)
+	b, err := bindQuery(tx.snapshot.View, q)
 	if err != nil {
-		return r, errNeedsFiles
+		return r, overlay.ErrNeedsFiles
 	}
 	touched, surplus, err := tx.record(b.chosen)
 	if err != nil {
@@ -143,7 +138,7 @@ func (tx *Tx) readInMemory(ctx context.Context, q scan.Query, counts bool) (r re
 		plain.surplus = surplus
 		return plain, nil
 	case q.Ordered: // rows in memory have lost the order of their files
-		return r, errNeedsFiles
+		return r, overlay.ErrNeedsFiles
 	}
 	rows, err := tx.rows(ctx, b.chosen)
 	if needsFiles(err) && !touched {
@@ -153,7 +148,7 @@ func (tx *Tx) readInMemory(ctx context.Context, q scan.Query, counts bool) (r re
 	}
 	if b.filter != nil {
 		if rows, err = b.filter.Filter(rows); err != nil {
-			return r, errNeedsFiles
+			return r, overlay.ErrNeedsFiles
 		}
 	}
 	if q.Limit > 0 && q.Limit < int64(len(rows)) {
@@ -166,17 +161,17 @@ func (tx *Tx) readInMemory(ctx context.Context, q scan.Query, counts bool) (r re
 func (tx *Tx) record(chosen *overlay.Selector) (touched bool, surplus int64, err error) {
 	err = tx.inMemory(func() error {
 		unread := chosen.Without(tx.reads)
-		if err := tx.room.take(int64(unread.Len()), unread.Bytes()); err != nil {
+		if err := tx.room.Take(int64(unread.Len()), unread.Bytes()); err != nil {
 			return err
 		}
 		tx.reads.Add(chosen)
 		if tx.reads.Predicates() > maxCallPredicates {
-			return errNeedsFiles
+			return overlay.ErrNeedsFiles
 		}
 		for _, o := range tx.layers() {
 			removed, added, err := o.NetOf(chosen)
 			if err != nil {
-				return errNeedsFiles
+				return overlay.ErrNeedsFiles
 			}
 			touched = touched || len(removed)+len(added) > 0
 			surplus += int64(len(added) - len(removed))
@@ -207,7 +202,7 @@ func (tx *Tx) rows(ctx context.Context, chosen *overlay.Selector) (rows []*overl
 	err = tx.inMemory(func() (err error) {
 		for _, o := range tx.layers() {
 			if rows, err = o.View(chosen, rows); err != nil {
-				return errNeedsFiles
+				return overlay.ErrNeedsFiles
 			}
 		}
 		return nil
@@ -225,21 +220,21 @@ type boundQuery struct {
 }
 
 // bindQuery returns an error for every query that is wrong or unusual.
-func (v *View) bindQuery(q scan.Query) (b boundQuery, err error) {
+func bindQuery(v *change.View, q scan.Query) (b boundQuery, err error) {
 	if q.Limit < 0 || q.Workers < 0 {
-		return b, errNeedsFiles
+		return b, overlay.ErrNeedsFiles
 	}
-	if b.columns, err = v.columnsNamed(q.Columns); err != nil {
+	if b.columns, err = columnsNamed(v, q.Columns); err != nil {
 		return b, err
 	}
 	if q.Where != "" || len(q.Args) > 0 || q.Keys == nil {
-		if b.chosen, err = v.selectWhere(cmp.Or(q.Where, "true"), q.Args, v.bindRead); err != nil {
+		if b.chosen, err = v.SelectWhere(cmp.Or(q.Where, "true"), q.Args); err != nil {
 			return b, err
 		}
 	}
 	if q.Keys != nil {
 		b.filter = b.chosen
-		if b.chosen, err = v.selectKeys(q.Keys); err != nil {
+		if b.chosen, err = v.SelectKeys(q.Keys); err != nil {
 			return b, err
 		}
 	}
@@ -248,7 +243,7 @@ func (v *View) bindQuery(q scan.Query) (b boundQuery, err error) {
 }
 
 // columnsNamed returns the schema of a query's result.
-func (v *View) columnsNamed(names []string) (*arrow.Schema, error) {
+func columnsNamed(v *change.View, names []string) (*arrow.Schema, error) {
 	all := v.Files.ArrowSchema()
 	if len(names) == 0 {
 		return all, nil
@@ -262,48 +257,4 @@ func (v *View) columnsNamed(names []string) (*arrow.Schema, error) {
 		fields[i] = all.Field(all.FieldIndices(c.Field.Name)[0])
 	}
 	return arrow.NewSchema(fields, nil), nil
-}
-
-// selectWhere returns the selector of a predicate. A bundle evaluates it again later, so it must always mean the same.
-func (v *View) selectWhere(
-	sql string, args []any, bind func(conflict.Read) (*predicate.Predicate, error),
-) (*overlay.Selector, error) {
-	read, err := v.parse(sql, args)
-	if err != nil {
-		return nil, err
-	}
-	bound, err := bind(read)
-	if err != nil {
-		return nil, err
-	}
-	if predicate.ReadsClock(read.Expr) || !bound.Deterministic() {
-		return nil, errNeedsFiles
-	}
-	// With a further condition, the keys would count more rows as read, and cause needless conflicts.
-	listed := keys.ListedBy(bound, v.table.Cache)
-	if listed != nil && listed.Exact && listed.Values[0].Len() <= maxTxRows {
-		return overlay.ByKeys(listed.Columns, listed.Values)
-	}
-	return overlay.ByPredicate(read.Expr, bound), nil
-}
-
-// selectKeys returns the selector of a batch of keys. It converts them as a delete by keys does.
-func (v *View) selectKeys(batch arrow.RecordBatch) (*overlay.Selector, error) {
-	r, err := deleteRequest(batch, Options{})
-	if err != nil {
-		return nil, err
-	}
-	if batch.NumRows() > maxTxRows {
-		return nil, errNeedsFiles
-	}
-	u := &upsert{view: v, mem: overlay.Memory}
-	defer u.release()
-	if err := u.findKeyColumns(r); err != nil {
-		return nil, err
-	}
-	values, err := (&member{request: r, upsert: u}).keyValues(batch)
-	if err != nil {
-		return nil, err
-	}
-	return overlay.ByKeys(u.keyColumns, values)
 }

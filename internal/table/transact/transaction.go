@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 )
 
 // maxVersionsBehind is how far a transaction's version may be behind when it enters the queue. Finding the files of an
@@ -29,11 +30,9 @@ type transaction struct {
 	number    int64 // older transactions have smaller ones
 	o         Options
 	f         func(*Tx) error
-	statement *statement      // nil unless the call is a Delete or an Update
+	statement statement       // nil unless the call is one
 	caller    context.Context // has the values for its events, also while a bundle works for it
-	proofs    proofs          // of all runs
-
-	overwrites overwriteGuard
+	shared    change.Runs
 
 	// While the call is in the queue, only bundles change these.
 	now       txState
@@ -55,7 +54,7 @@ type transaction struct {
 }
 
 func (s *Transactor) newTransaction(o Options, f func(*Tx) error) *transaction {
-	return &transaction{Transactor: s, number: s.begun.Add(1), o: o, f: f, budget: s.queue.target.newBudget(o)}
+	return &transaction{Transactor: s, number: s.begun.Add(1), o: o, f: f, budget: s.queue.target.NewBudget(o)}
 }
 
 // carryOut takes steps until one has the final answer. transaction_state.go has the picture.
@@ -93,7 +92,7 @@ func (t *transaction) runOnNewest(ctx context.Context) answer {
 	if err != nil {
 		return answer{err: err}
 	}
-	if !tx.snapshot.holdsRows() {
+	if !tx.snapshot.HoldsRows() {
 		t.on(outgrew)
 		return goOn
 	}
@@ -144,7 +143,7 @@ func (t *transaction) awaitBundle(ctx context.Context) answer {
 	c.slow = t.isSlow()
 	c.preparing = t.preparing
 	c.predicates = t.tx.reads.Predicates()
-	c.rows, c.bytes = t.tx.room.taken()
+	c.rows, c.bytes = t.tx.room.Taken()
 	a := t.queue.await(c)
 	if a.route == held { // until its budget was spent
 		return t.giveUp()
@@ -157,7 +156,7 @@ func (t *transaction) awaitBundle(ctx context.Context) answer {
 func (t *transaction) chooseNext(ctx context.Context) answer {
 	t.releaseRows()
 	if ctx.Err() != nil { // the next run needs no request to begin, and may take long to notice
-		return answer{err: notCommitted(ctx)}
+		return answer{err: change.NotCommitted(ctx)}
 	}
 	if t.budget.Spent() {
 		return t.giveUp()
@@ -178,7 +177,7 @@ func (t *transaction) chooseNext(ctx context.Context) answer {
 
 // reserveRows reserves the rows of the last run. The next run is likely to read the same.
 func (t *transaction) reserveRows(ctx context.Context) answer {
-	t.reservation = t.queue.target.reservations.ask(t.tx.footprint())
+	t.reservation = t.queue.reservations.ask(t.tx.footprint())
 	if err := t.reservation.await(ctx, t.budget); err != nil {
 		return answer{err: err}
 	}
@@ -200,34 +199,29 @@ func (t *transaction) commitAlone(ctx context.Context) (Result, error) {
 	t.releaseRows()
 	t.replaceLast(nil)
 	if t.statement != nil {
-		result, err := t.statement.alone(t.target())
+		result, err := t.statement.InFiles(ctx, t.target())
 		return afterConflicts(t.conflicts, result), err
 	}
-	again := func(s *Sandbox) error {
+	again := func(s *change.Sandbox) error {
 		tx := &Tx{t: t, sandbox: s}
 		t.run(tx)
 		return tx.refusal
 	}
 	if t.tx == nil || t.tx.sandbox == nil {
-		result, err := newExecution(t.target(), t.o).transact(ctx, nil, again)
+		result, err := change.Transact(ctx, t.target(), t.o, again)
 		return afterConflicts(t.conflicts, result), err
 	}
-	x := t.tx.sandbox.x
-	x.began = time.Now().Add(-t.tx.took)
 	if t.tx.refusal != nil {
-		x.cleanUp(ctx)
-		x.result.Attempts = 1
-		return afterConflicts(t.conflicts, x.result), t.tx.refusal
+		return afterConflicts(t.conflicts, t.tx.sandbox.Abandon(ctx)), t.tx.refusal
 	}
-	result, err := x.transact(ctx, t.tx.sandbox, again)
+	result, err := t.tx.sandbox.Commit(ctx, t.tx.took, again)
 	return afterConflicts(t.conflicts, result), err
 }
 
 // target returns the target of the changes that the transaction makes by itself.
-func (t *transaction) target() Target {
-	target := t.queue.target.within(t.budget)
-	target.proofs = &t.proofs
-	target.overwrites = &t.overwrites
+func (t *transaction) target() change.Target {
+	target := t.queue.target.Within(t.budget)
+	target.Runs = &t.shared
 	return target
 }
 

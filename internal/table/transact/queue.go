@@ -1,9 +1,8 @@
-package change
+package transact
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -49,10 +49,11 @@ const (
 // waits for up to a second more, and gets the group's outcome. After that second, the group begins again without the
 // call. If the commit is being written by then, the outcome is unknown to that caller alone: see [gather.Share].
 type Queue struct {
-	target Target
-	calls  gather.Queue[*call]
-	waits  *holdup.Record // of the groups, also those of the spare queue
-	keyed  atomic.Int64   // upserts and deletes by keys that wait or are being committed
+	target       change.Target
+	reservations *reservations // also those of the spare queue
+	calls        gather.Queue[*call]
+	waits        *holdup.Record // of the groups, also those of the spare queue
+	keyed        atomic.Int64   // upserts and deletes by keys that wait or are being committed
 
 	preparing  time.Duration    // how long the last group took until its commit; only the queue's goroutine uses it
 	lastBundle *committedBundle // for the next bundle; may be nil. The same goroutine uses it
@@ -60,28 +61,27 @@ type Queue struct {
 
 // NewQueue returns a queue of changes to a table. The caller must close it.
 func NewQueue(t *live.Table) *Queue {
-	target := On(t)
 	waits := &holdup.Record{}
-	target.reservations = &reservations{
+	reserved := &reservations{
 		closed:  make(chan struct{}),
 		commits: map[<-chan struct{}]bool{},
 		holders: []*holdup.Record{waits, t.CommitWaits()},
 	}
-	q := newQueue(target, waits)
-	q.calls.Spare = &newQueue(target, waits).calls
+	q := newQueue(t, reserved, waits)
+	q.calls.Spare = &newQueue(t, reserved, waits).calls
 	q.calls.InOrder = (*call).sharesApp
 	return q
 }
 
-func newQueue(t Target, waits *holdup.Record) *Queue {
-	q := &Queue{target: t, waits: waits}
+func newQueue(t *live.Table, reserved *reservations, waits *holdup.Record) *Queue {
+	q := &Queue{target: change.Target{Table: t, Reserve: reserved.reserveReads}, reservations: reserved, waits: waits}
 	q.calls = gather.Queue[*call]{Begin: q.newGroup, Commit: q.commit}
 	return q
 }
 
 // Close waits until every call has its answer, and refuses new ones. When the table's Life ends, the calls fail.
 func (q *Queue) Close() {
-	q.target.reservations.close(q.target.table.Life)
+	q.reservations.close(q.target.Table.Life)
 	q.calls.Close()
 }
 
@@ -93,34 +93,40 @@ func (q *Queue) Close() {
 // Two upserts of different keys never conflict, even if the rows are in the same file. Of two concurrent upserts of the
 // same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
 //
-// Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and upsertAll. A call
+// Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and upsertCalls. A call
 // that can't share a version runs upsertAlone in its own goroutine.
 func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
-	r, err := upsertRequest(o, batch)
+	r, err := change.NewUpsert(o, batch)
 	if err != nil {
 		return Result{}, err
 	}
-	return q.change(ctx, r)
+	return q.change(ctx, &request{Request: r})
 }
 
 // DeleteKeys deletes the rows of a table that have one of the keys. The columns of the batch are the key columns, by
 // their names in the table.
 func (q *Queue) DeleteKeys(ctx context.Context, keys arrow.RecordBatch, o Options) (Result, error) {
-	r, err := deleteRequest(keys, o)
+	r, err := change.NewDeleteKeys(keys, o)
 	if err != nil {
 		return Result{}, err
 	}
-	return q.change(ctx, r)
+	return q.change(ctx, &request{Request: r})
+}
+
+// A request is an upsert or a delete by keys.
+type request struct {
+	*change.Request
+	conflicts []*conflict.Conflict // of the groups that it was in, and that gave way
 }
 
 func (q *Queue) change(ctx context.Context, r *request) (Result, error) {
-	reply := q.target.beginAnswer()
-	budget := q.target.newBudget(r.o.Options)
+	reply := q.target.BeginAnswer()
+	budget := q.target.NewBudget(r.Options().Options)
 	a := q.submit(ctx, r, budget)
 	if a.route != final {
-		a.Result, a.err = upsertAlone(ctx, q.target.within(budget), r)
+		a.Result, a.err = r.InFiles(ctx, q.target.Within(budget))
 	}
-	return afterConflicts(r.conflicts, a.Result), reply(ctx, r.o.Actions, a.err)
+	return afterConflicts(r.conflicts, a.Result), reply(ctx, r.Options().Actions, a.err)
 }
 
 // afterConflicts adds the attempts that a call has lost in the queue to its result.
@@ -130,22 +136,13 @@ func afterConflicts(earlier []*conflict.Conflict, r Result) Result {
 	return r
 }
 
-// ErrNotShared is returned by [Queue.Append]. Nothing was written.
-var ErrNotShared = errors.New("the rows share no version with a change")
-
-// Append returns [ErrNotShared], so the caller appends the rows itself. Streams may skip a version that changes rows,
-// and would then miss the appended ones.
-func (q *Queue) Append(context.Context, arrow.RecordBatch, ...action.Action) (Result, error) {
-	return Result{}, ErrNotShared
-}
-
 // submit waits for the answer to a request. Unless that is final, the caller must carry out the request alone.
 func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) answer {
-	c := q.newCall(ctx, r.o.Options, r.o.Actions, budget)
+	c := q.newCall(ctx, r.Options().Options, r.Options().Actions, budget)
 	c.request = r
 	err := host.Guard(func() error {
-		c.rows = r.batch.NumRows()
-		c.bytes = (&datafile.Rows{RecordBatch: r.batch}).Bytes()
+		c.rows = r.Batch().NumRows()
+		c.bytes = (&datafile.Rows{RecordBatch: r.Batch()}).Bytes()
 		return nil
 	})
 	if err != nil {
@@ -154,7 +151,7 @@ func (q *Queue) submit(ctx context.Context, r *request, budget *retry.Budget) an
 	if c.rows > maxCallRows || c.bytes > maxCallBytes || !mayShare(c.options, c.actions) {
 		return goOn
 	}
-	r.small = true
+	r.Small = true
 	q.keyed.Add(1)
 	defer q.keyed.Add(-1)
 	return q.await(c)
@@ -187,7 +184,7 @@ type admission struct {
 // Calls wait here for the process's turn among replicas, and for the table's interval. A group that waited in the
 // committer would have read an old version. It would also leave out the calls that arrive meanwhile.
 func (q *Queue) newGroup() gather.Group[*call] {
-	table := q.target.table
+	table := q.target.Table
 	wait := holdup.Behind(q.waits.Attach(table.Life), table.CommitWaits())
 	table.AwaitTurn(2 * q.preparing) // being late would waste a part of each interval
 	wait.End()
@@ -220,7 +217,7 @@ func (g *admission) fits(c *call) bool {
 		return true
 	}
 	return sameOptions(g.first.options, c.options) &&
-		(c.request == nil || slices.EqualFunc(g.first.request.o.Keys, c.request.o.Keys, strings.EqualFold))
+		(c.request == nil || slices.EqualFunc(g.first.request.Options().Keys, c.request.Options().Keys, strings.EqualFold))
 }
 
 func sameOptions(a, b Options) bool {

@@ -26,14 +26,14 @@ type effect struct {
 	removed, added []*overlay.Row
 	places         map[string][]int64    // the positions of removed rows, by path, as far as they are known
 	fileRows       map[string]int64      // the physical rows of the files in places
-	searches       map[string][]*locator // by path: they find the other removed rows
+	searches       map[string][]*Locator // by path: they find the other removed rows
 }
 
 // newEffect returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the view's
 // version. reads must cover all rows that it removes.
 func newEffect(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Selection) (*effect, error) {
 	e := &effect{
-		view: v, places: map[string][]int64{}, fileRows: map[string]int64{}, searches: map[string][]*locator{},
+		view: v, places: map[string][]int64{}, fileRows: map[string]int64{}, searches: map[string][]*Locator{},
 	}
 	e.removed, e.added = o.Net()
 	if err := e.locateRemoved(ctx, o.Edits); err != nil {
@@ -41,7 +41,7 @@ func newEffect(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.S
 	}
 	e.planned.marksRowsRead = o.Removes.Covers(reads)
 	for _, s := range reads {
-		l, err := v.locate(s)
+		l, err := v.Locate(s)
 		if err != nil {
 			return nil, err
 		}
@@ -86,11 +86,11 @@ func (e *effect) locateRemoved(ctx context.Context, edits []overlay.Edit) error 
 		}
 	}
 	for _, s := range searched {
-		l, err := e.view.locate(s)
+		l, err := e.view.Locate(s)
 		if err != nil {
 			return err
 		}
-		files, err := l.files(ctx, e.view.Txn)
+		files, err := l.Files(ctx, e.view.Txn)
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (e *effect) find(ctx context.Context, _ *View, f File, _ *replacementBuffer
 	positions := slices.Clone(e.places[f.Path])
 	fileRows := e.fileRows[f.Path]
 	for _, l := range e.searches[f.Path] {
-		counted, err := l.positions(ctx, filePart{Add: f.Add}, func(row int64) error {
+		counted, err := l.positions(ctx, FilePart{Add: f.Add}, func(row int64) error {
 			positions = append(positions, row)
 			return nil
 		})

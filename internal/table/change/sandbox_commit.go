@@ -4,15 +4,33 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 )
 
-// transact calls f with a sandbox of the newest version, and commits all that f changed in it as one version. It
-// carries out a transaction of [Transactor.Transact] in the state alone. first is a sandbox of x in which f has run
-// already, or nil.
+// Transact calls f with a sandbox of the newest version, and commits all that f changed in it as one version. After a
+// conflict, it calls f again.
+func Transact(ctx context.Context, t Target, o Options, f func(*Sandbox) error) (Result, error) {
+	return newExecution(t, o).transact(ctx, nil, f)
+}
+
+// Commit is like [Transact] if f has run in this sandbox already, and took some time.
+func (s *Sandbox) Commit(ctx context.Context, took time.Duration, f func(*Sandbox) error) (Result, error) {
+	s.x.began = time.Now().Add(-took)
+	return s.x.transact(ctx, s, f)
+}
+
+// Abandon deletes the files of the sandbox, and returns what was done.
+func (s *Sandbox) Abandon(ctx context.Context) Result {
+	s.x.cleanUp(ctx)
+	s.x.result.Attempts = 1
+	return s.x.result
+}
+
+// transact carries out a transaction. first is a sandbox of x in which f has run already, or nil.
 func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbox) error) (Result, error) {
 	var refusal error // of f, which is final even if it is a conflict in another table
 	result, err := x.run(ctx, func(ctx context.Context) error {
@@ -25,14 +43,14 @@ func (x *execution) transact(ctx context.Context, first *Sandbox, f func(*Sandbo
 		x.resetResult(len(x.result.Conflicts) + 1)
 		txn, err := x.beginNewest(ctx)
 		if err == nil {
-			x.view, err = newView(x.Target, txn)
+			x.view, err = NewView(x.Target, txn)
 		}
 		if err != nil {
 			return err
 		}
 		s := newSandbox(x)
 		refusal = host.Guard(func() error { return f(s) })
-		s.close()
+		s.Close()
 		if refusal != nil {
 			return nil
 		}
@@ -69,9 +87,12 @@ func (s *Sandbox) history() history {
 	return h.with(map[string]int64{"numOutputRows": s.outputRows})
 }
 
+// Serializable is the level of all transactions. Under WriteSerializable, the rows of a blind append would be phantoms.
+var Serializable = conflict.Isolation{Level: conflict.Serializable, Source: "a transaction that scans"}
+
 // commitTransaction describes and commits the net effect of transactions.
 func (x *execution) commitTransaction(ctx context.Context, txn *conflict.Transaction) error {
-	txn.Isolation = new(serializable)
+	txn.Isolation = new(Serializable)
 	txn.CommitInfo = x.describe(txn)
 	return x.commit(ctx, txn)
 }
@@ -115,10 +136,10 @@ func (s *Sandbox) changeData(ctx context.Context, _ []File, feed *feedWriter) er
 	return feed.copy(ctx, sources)
 }
 
-// These errors are about the use of the view that [Transactor.Transact] passes to its function.
+// These errors are about the use of a transaction by its function.
 var (
-	errTransactionOver = errors.New("the transaction is over: use it only within its function")
-	errChangeRunning   = errors.New("another change of the transaction is running: make one at a time")
+	ErrTransactionOver = errors.New("the transaction is over: use it only within its function")
+	ErrChangeRunning   = errors.New("another change of the transaction is running: make one at a time")
 	errDefinition      = errors.New("a transaction can't change the table's definition: add columns before it")
 )
 

@@ -1,17 +1,18 @@
-package change
+package transact
 
 import (
 	"slices"
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
 // A footprint is what is known of the rows that a call reads and changes. It only decides which calls wait for each
 // other, so it may be incomplete. It never changes.
 type footprint struct {
-	view *View // has the definition of the table that the rest belongs to
+	view *change.View // has the definition of the table that the rest belongs to
 
 	reads overlay.Selection
 	seen  []*overlay.Row // rows of these reads
@@ -27,7 +28,7 @@ type footprint struct {
 
 // disturbs reports whether the call is likely to change a row that another one reads.
 func (f *footprint) disturbs(reader *footprint) (likely bool) {
-	if len(reader.reads) == 0 || !f.view.definition.Same(reader.view.definition) {
+	if len(reader.reads) == 0 || !f.view.Definition().Same(reader.view.Definition()) {
 		return false
 	}
 	if f.blindAppend && reader.ignoresAppends {
@@ -69,29 +70,24 @@ func (tx *Tx) footprint() *footprint {
 }
 
 // writePrint returns the keys and the new rows of an upsert or a delete by keys. The old rows would take a search.
-func (r *request) writePrint(v *View) *footprint {
+func (r *request) writePrint(v *change.View) *footprint {
 	f := &footprint{view: v}
 	_ = host.Guard(func() error { return f.addWrites(r) }) // the upsert reports what is wrong with the request
 	return f
 }
 
 func (f *footprint) addWrites(r *request) error {
-	u := &upsert{view: f.view, mem: overlay.Memory}
-	defer u.release()
-	chosen, err := u.admitAlone(r)
-	if err != nil {
-		return err
+	chosen, rows, err := r.Writes(f.view)
+	if chosen != nil {
+		f.removes.Add(chosen)
 	}
-	f.removes.Add(chosen)
-	if u.rows != nil {
-		f.changed, err = overlay.Copy(u.rows)
-	}
+	f.changed = rows
 	return err
 }
 
 // footprintOfReads returns the footprint of a change that works on files. Each row of other calls is compared with its
 // predicates, so it gets no more of them than a transaction in memory may have.
-func footprintOfReads(v *View, reads []conflict.Read) *footprint {
+func footprintOfReads(v *change.View, reads []conflict.Read) *footprint {
 	f := &footprint{view: v}
 	var bytes int64
 	for _, read := range reads[:min(len(reads), maxCallPredicates)] {

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"fmt"
@@ -6,25 +6,15 @@ import (
 
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
 // This file describes the conflicts that are found in memory. Operators find a popular key by their reads.
 
-// serializable is the level of all transactions. Under WriteSerializable, the rows of a blind append would be phantoms.
-var serializable = conflict.Isolation{Level: conflict.Serializable, Source: "a transaction that scans"}
-
-// rowConflict returns a conflict with a version, or with one before it.
-func rowConflict(kind conflict.Kind, version int64) *conflict.Conflict {
-	return &conflict.Conflict{
-		Kind: kind, Reason: conflict.RowsMatch, Isolation: serializable, Read: -1,
-		Winner: conflict.WinnerInfo{Version: version},
-	}
-}
-
 // conflictWithMembers returns the conflict of a transaction that has lost to the bundle's own version.
 func (b *bundle) conflictWithMembers(t *transaction) *conflict.Conflict {
-	c := rowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion+1)
+	c := change.RowConflict(conflict.ConcurrentWrite, b.snapshot.Txn.ReadVersion+1)
 	t.tx.nameRead(c, b.writes)
 	b.state.NamePendingWinner(c, b.operation)
 	return c
@@ -33,7 +23,7 @@ func (b *bundle) conflictWithMembers(t *transaction) *conflict.Conflict {
 // conflictWithVersion returns the conflict of a transaction with a committed version. changed has the rows of that
 // version, as far as they are known.
 func (t *transaction) conflictWithVersion(version int64, changed *overlay.Overlay) *conflict.Conflict {
-	c := rowConflict(conflict.ConcurrentWrite, version)
+	c := change.RowConflict(conflict.ConcurrentWrite, version)
 	t.tx.nameRead(c, changed)
 	t.state.NameWinner(c, version)
 	return c
@@ -57,7 +47,7 @@ func (t *transaction) conflictWithDifference(d *difference) *conflict.Conflict {
 
 // conflictOverRows returns a conflict that names one of some stored rows. They must touch a read of the run.
 func (tx *Tx) conflictOverRows(kind conflict.Kind, version int64, rows *overlay.Overlay) *conflict.Conflict {
-	c := rowConflict(kind, version)
+	c := change.RowConflict(kind, version)
 	tx.nameRead(c, rows)
 	if _, found, _ := rows.NetOf(tx.reads[c.Read]); len(found) > 0 { // after an error, there is no row to name
 		c.Path = found[0].Path
@@ -101,7 +91,7 @@ func (b *bundle) noteOperation(c *call) {
 	case len(c.t.tx.own.Edits) == 0:
 		return
 	case c.t.statement != nil:
-		operation = c.t.statement.operation
+		operation = c.t.statement.Operation()
 	case c.kind() == changesRows:
 		operation = "MERGE"
 	}

@@ -49,7 +49,7 @@ func (s *Sandbox) newFilesFor(ctx context.Context, reads []conflict.Read) ([]Fil
 func (s *Sandbox) applyFiles(actions []action.Action) error {
 	if changes := s.changesOfNewFiles(actions); len(changes) > 0 {
 		if s.newFiles == nil {
-			s.newFiles = fileindex.NewPending(colstats.Options{Zone: s.x.table.Zone})
+			s.newFiles = fileindex.NewPending(colstats.Options{Zone: s.x.Table.Zone})
 		}
 		if err := s.newFiles.Apply(changes); err != nil {
 			return err
@@ -185,7 +185,7 @@ func (x *execution) copyTogether(ctx context.Context, files []File) ([]*action.A
 			return err
 		}
 		defer leave()
-		n, err := w.CopyRows(source, f.Add, datafile.ReadOptions{Tracking: v.tracksRows(), Zone: v.Zone})
+		n, err := w.CopyRows(source, f.Add, datafile.ReadOptions{Tracking: v.TracksRows(), Zone: v.Zone})
 		if want := writtenRows(f) - deletedRows(f); err == nil && n != want {
 			err = fmt.Errorf("%d rows were read, and the file has %d", n, want)
 		}

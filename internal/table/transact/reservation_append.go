@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -11,16 +11,16 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
-	"github.com/deltaskip/deltaskip/internal/table/overlay"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 )
 
 // AdmitAppend waits until a blind append disturbs no function or group that has reserved its reads. Such appends ignore
 // claims, so nothing else keeps that work from starving. batches is nil for a stream. Unless AdmitAppend fails, the
 // caller commits, and then calls end.
 func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (end func(), err error) {
-	reservations := q.target.reservations
+	reservations := q.reservations
 	c := q.newCall(ctx, Options{}, nil, &retry.Budget{})
-	writes := func(v *View) *footprint { return appendPrint(v, batches) }
+	writes := func(v *change.View) *footprint { return appendPrint(v, batches) }
 	for {
 		endCommit := reservations.beginCommit(true)
 		if !reservations.holdBack(c, writes) {
@@ -33,7 +33,7 @@ func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (e
 		_ = reservations.wait(ctx, c.heldBy.released, c.budget) // a queue that closes waits for the call
 		if ctx.Err() != nil {
 			c.reservation.release()
-			return nil, notCommitted(ctx)
+			return nil, change.NotCommitted(ctx)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func (q *Queue) AdmitAppend(ctx context.Context, batches []arrow.RecordBatch) (e
 // LetsAppendShare reports whether an append should wait for others, to share their files. It should if it is small, and
 // upserts are under way. While rows are reserved, each append goes alone, so that only those with such rows wait.
 func (q *Queue) LetsAppendShare(batch arrow.RecordBatch) bool {
-	if q.keyed.Load() == 0 || q.target.table.NoteCall() || q.target.reservations.anyGranted() {
+	if q.keyed.Load() == 0 || q.target.Table.NoteCall() || q.reservations.anyGranted() {
 		return false
 	}
 	var bytes int64
@@ -54,25 +54,25 @@ func (q *Queue) LetsAppendShare(batch arrow.RecordBatch) bool {
 
 // holdBackAppends reserves the keys of a group for one attempt, if the group has lost to a blind append. Appends commit
 // beside the queue, so a steady stream of them with the group's keys would win every time.
-func (x *execution) holdBackAppends(ctx context.Context) (release func()) {
-	toBlindAppend := func(c *conflict.Conflict) bool { return c.Winner.BlindAppend }
-	if x.group == nil || x.view == nil || !slices.ContainsFunc(x.result.Conflicts, toBlindAppend) {
+func (g *groupRun) holdBackAppends(ctx context.Context, loss change.Loss) (release func()) {
+	if !slices.ContainsFunc(loss.Conflicts, func(c *conflict.Conflict) bool { return c.Winner.BlindAppend }) {
 		return func() {}
 	}
-	reads := footprintOfReads(x.view, x.lastReads)
+	reservations := g.queue.reservations
+	reads := footprintOfReads(loss.View, loss.Reads)
 	reads.lostToAppend = true
-	r, appends := x.reservations.seize(reads)
+	r, appends := reservations.seize(reads)
 	waiting, cancel := alarm.WithTimeout(ctx, patience)
 	defer cancel()
 	for _, ended := range appends {
-		_ = x.reservations.wait(waiting, ended, x.budget) // if the wait fails, the attempt may only lose again
+		_ = reservations.wait(waiting, ended, loss.Budget) // if the wait fails, the attempt may only lose again
 	}
-	r.limitTo(x.group.preparing)
+	r.limitTo(g.preparing)
 	return r.release
 }
 
 // appendPrint returns the footprint of an append. It has the rows only if they are few.
-func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
+func appendPrint(v *change.View, batches []arrow.RecordBatch) *footprint {
 	var rows, bytes int64
 	for _, batch := range batches {
 		rows += batch.NumRows()
@@ -92,17 +92,7 @@ func appendPrint(v *View, batches []arrow.RecordBatch) *footprint {
 }
 
 func (f *footprint) addAppended(batch arrow.RecordBatch) error {
-	d := f.view.definition
-	table, err := f.view.table.Rules(d.Protocol, d.Metadata) // rows that need identity values stay unknown
-	if err != nil {
-		return err
-	}
-	stored, err := table.Conform(batch, overlay.Memory)
-	if err != nil {
-		return err
-	}
-	defer stored.Release()
-	rows, err := overlay.Copy(stored)
+	rows, err := f.view.Appended(batch)
 	f.changed = append(f.changed, rows...)
 	return err
 }

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -20,13 +21,13 @@ type Tx struct {
 	late     *latePoll        // may still replace the snapshot; nil if the run began after a poll of the log
 	below    *overlay.Overlay // the writes of earlier members of a bundle; nil unless this is a rerun
 	moving   func()           // is called before the Tx moves to a sandbox; may be nil
-	room     room
+	room     overlay.Room
 	waited   atomic.Int64 // nanoseconds spent on reading stored rows
 	changing sync.Mutex   // held during a write
 
 	mu      sync.Mutex // guards the rest, and below, until the function has returned
 	closed  bool
-	sandbox *Sandbox // nil while the Tx is in memory
+	sandbox *change.Sandbox // nil while the Tx is in memory
 	own     overlay.Overlay
 	reads   overlay.Selection // includes what the edits remove
 	counts  Result            // the sums of the rows of all writes
@@ -45,7 +46,7 @@ func (tx *Tx) Version() live.Version {
 // version is like Version, for callers that have polled.
 func (tx *Tx) version() *conflict.Transaction {
 	if tx.snapshot == nil {
-		return &tx.sandbox.txn
+		return tx.sandbox.Txn()
 	}
 	return tx.snapshot.Txn
 }
@@ -63,15 +64,15 @@ func (tx *Tx) layers() []*overlay.Overlay {
 	return []*overlay.Overlay{tx.below, &tx.own}
 }
 
-// inMemory calls f with mu held. It returns errNeedsFiles instead if the transaction has moved to a sandbox.
+// inMemory calls f with mu held. It returns overlay.ErrNeedsFiles instead if the transaction has moved to a sandbox.
 func (tx *Tx) inMemory(f func() error) error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	switch {
 	case tx.closed:
-		return errTransactionOver
+		return change.ErrTransactionOver
 	case tx.sandbox != nil:
-		return errNeedsFiles
+		return overlay.ErrNeedsFiles
 	}
 	return f()
 }
@@ -100,33 +101,19 @@ func (tx *Tx) noteMove() {
 }
 
 // toSandbox moves the transaction to a sandbox, unless it is there already. After an error it is still in memory.
-func (tx *Tx) toSandbox(ctx context.Context) (*Sandbox, error) {
+func (tx *Tx) toSandbox(ctx context.Context) (*change.Sandbox, error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	switch {
 	case tx.closed:
-		return nil, errTransactionOver
+		return nil, change.ErrTransactionOver
 	case tx.sandbox != nil:
 		return tx.sandbox, nil
 	case tx.t.statement != nil:
-		return nil, errNeedsFiles
+		return nil, overlay.ErrNeedsFiles
 	case tx.moving != nil:
 		tx.moving()
 	}
-	x := newExecution(tx.t.target(), tx.t.o)
-	x.discardAll()
-	x.view = tx.snapshot.View
-	s := newSandbox(x)
-	if err := tx.replayIn(ctx, s); err != nil {
-		return nil, err
-	}
-	setRows(&x.result, tx.counts)
-	tx.sandbox = s
-	return s, nil
-}
-
-// replayIn records the reads so far in a new sandbox, and makes one change of the writes.
-func (tx *Tx) replayIn(ctx context.Context, s *Sandbox) error {
 	var all overlay.Overlay
 	var reads overlay.Selection
 	reads.Add(tx.reads...)
@@ -134,13 +121,12 @@ func (tx *Tx) replayIn(ctx context.Context, s *Sandbox) error {
 		all.Apply(o.Edits...)
 		reads.Add(o.Removes...)
 	}
-	if len(reads)+len(all.Edits) == 0 {
-		return nil
+	s := change.NewSandbox(tx.t.target(), tx.t.o, tx.snapshot.View)
+	if err := s.TakeOver(ctx, &all, reads, tx.counts); err != nil {
+		return nil, err
 	}
-	x := newExecution(s.Target(), tx.options())
-	x.workFor = func(v *View) (Work, error) { return newEffect(ctx, v, &all, reads) }
-	_, err := x.run(ctx, x.attempt)
-	return err
+	tx.sandbox = s
+	return s, nil
 }
 
 // close ends the use of the transaction. It waits for a write that another goroutine is making.
@@ -151,27 +137,11 @@ func (tx *Tx) close() {
 	defer tx.mu.Unlock()
 	tx.closed = true
 	if tx.snapshot != nil && tx.sandbox != nil {
-		tx.sandbox.close()
+		tx.sandbox.Close()
 	}
 }
 
 // needsFiles reports whether an operation has to be done in the sandbox.
 func needsFiles(err error) bool {
-	return errors.Is(err, errNeedsFiles) || errors.Is(err, live.ErrNotReserved)
-}
-
-// setRows sets the counts of the rows that a caller has changed.
-func setRows(r *Result, counts Result) {
-	r.RowsDeleted = counts.RowsDeleted
-	r.RowsReplaced = counts.RowsReplaced
-	r.RowsInserted = counts.RowsInserted
-	r.RowsUpdated = counts.RowsUpdated
-}
-
-// addRows adds the counts of the rows that a write has changed.
-func addRows(sum *Result, r Result) {
-	sum.RowsDeleted += r.RowsDeleted
-	sum.RowsReplaced += r.RowsReplaced
-	sum.RowsInserted += r.RowsInserted
-	sum.RowsUpdated += r.RowsUpdated
+	return errors.Is(err, overlay.ErrNeedsFiles) || errors.Is(err, live.ErrNotReserved)
 }

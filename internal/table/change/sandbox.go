@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/delta/operation"
 	"github.com/deltaskip/deltaskip/internal/index/fileindex"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/internal/table/overlay"
+	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // A Sandbox shows one version of a table, and holds back the commits of changes. Their files are in the
@@ -28,7 +28,7 @@ type Sandbox struct {
 	x        *execution           // of the whole transaction. It owns the files, and sums up the results
 	changing sync.Mutex           // held during a change
 
-	mu        sync.Mutex // guards the rest until close
+	mu        sync.Mutex // guards the rest until Close
 	closed    bool
 	reads     []conflict.Read
 	readFiles []conflict.ReadFile
@@ -54,6 +54,27 @@ type Sandbox struct {
 	unwritten    []feedSource    // that of the other changes
 }
 
+// NewSandbox returns a sandbox of a view's version. The caller closes it, and then commits or abandons it.
+func NewSandbox(t Target, o Options, v *View) *Sandbox {
+	x := newExecution(t, o)
+	x.discardAll()
+	x.view = v
+	return newSandbox(x)
+}
+
+// TakeOver makes one change of what a transaction has done in memory, and records its reads. counts are its rows.
+func (s *Sandbox) TakeOver(ctx context.Context, writes *overlay.Overlay, reads overlay.Selection, counts Result) error {
+	if len(reads)+len(writes.Edits) > 0 {
+		o := Options{Workers: s.x.o.Workers, Files: s.x.o.Files}
+		effect := func(v *View) (Work, error) { return newEffect(ctx, v, writes, reads) }
+		if _, err := execute(ctx, s.Target(), o, effect); err != nil {
+			return err
+		}
+	}
+	SetRows(&s.x.result, counts)
+	return nil
+}
+
 func newSandbox(x *execution) *Sandbox {
 	txn := *x.view.Txn
 	txn.WrittenSince = time.Now() // the function may run long before the call that commits its files begins
@@ -66,72 +87,34 @@ func newSandbox(x *execution) *Sandbox {
 }
 
 // Target returns the target for changes within the transaction.
-func (s *Sandbox) Target() Target { return Target{table: s.x.table, sandbox: s, proofs: s.x.proofs} }
+func (s *Sandbox) Target() Target { return Target{Table: s.x.Table, sandbox: s, proofs: s.x.proofs} }
 
-// Version returns the version that the transaction reads.
-func (s *Sandbox) Version() live.Version { return live.VersionOf(&s.txn) }
+// Txn returns the version that the transaction reads. Don't change it.
+func (s *Sandbox) Txn() *conflict.Transaction { return &s.txn }
 
-// Append adds rows, and reads none.
-func (s *Sandbox) Append(ctx context.Context, batches []arrow.RecordBatch, o Options) error {
-	_, err := execute(ctx, s.Target(), o, appending{batches: batches, o: o})
-	return err
-}
-
-// appending is the [Work] of an append in a sandbox.
-type appending struct {
-	noSteps
-	batches []arrow.RecordBatch
-	o       Options
-}
-
-func (a appending) insertEarly(_ context.Context, v *View, write batchSink) error {
-	for _, batch := range a.batches {
-		if err := writeChecked(v, batch, a.o, write); err != nil {
-			return err
-		}
+// Files records the read of a scan, and returns the files of the sandbox that it may match.
+func (s *Sandbox) Files(ctx context.Context, where predicate.Expr) ([]File, error) {
+	_, files, err := s.begin(ctx, &live.Need{}, []conflict.Read{{Expr: where}})
+	if err == nil {
+		s.x.Runs.NoteRead()
 	}
-	return nil
+	return files, err
 }
 
-// writeChecked writes new rows if they pass the table's rules.
-func writeChecked(v *View, batch arrow.RecordBatch, o Options, write batchSink) error {
-	table, err := v.forInserts()
-	if err != nil {
-		return err
-	}
-	stored, err := table.Conform(batch, o.Files.Allocator)
-	if err != nil {
-		return err
-	}
-	defer stored.Release()
-	return write(stored)
-}
-
-// read records reads, and returns the files of the sandbox that they may match. need may be nil.
-func (s *Sandbox) read(
-	ctx context.Context, need *live.Need, reads ...conflict.Read,
-) (*conflict.Transaction, []File, error) {
-	txn, files, err := s.begin(ctx, need, reads)
-	if err == nil && len(reads) > 0 {
-		s.x.overwrites.hasRead.Store(true)
-	}
-	return txn, files, err
-}
-
-// begin is like read, for the search of a change.
+// begin records reads, and returns the files of the sandbox that they may match. need may be nil.
 func (s *Sandbox) begin(
 	ctx context.Context, need *live.Need, reads []conflict.Read,
 ) (*conflict.Transaction, []File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return nil, nil, errTransactionOver
+		return nil, nil, ErrTransactionOver
 	}
 	txn := s.txn
 	if len(reads) == 0 {
 		return &txn, nil, nil
 	}
-	found, err := s.x.table.FilesFor(ctx, &txn, need, reads...)
+	found, err := s.x.Table.FilesFor(ctx, &txn, need, reads...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -173,7 +156,7 @@ func (s *Sandbox) absorb(change *execution, files []File) error {
 	actions := change.view.Txn.Actions
 	switch {
 	case s.closed:
-		return errTransactionOver
+		return ErrTransactionOver
 	case slices.ContainsFunc(actions, changesDefinition):
 		return errDefinition
 	case operation.ChangesRows(change.given()): // the transaction would neither count nor record these changes
@@ -194,7 +177,7 @@ func (s *Sandbox) absorb(change *execution, files []File) error {
 	change.result.Version = s.txn.ReadVersion
 	s.x.vectorFiles = append(s.x.vectorFiles, change.vectorFiles...)
 	sum, r := &s.x.result, &change.result
-	addRows(sum, *r)
+	AddRows(sum, *r)
 	sum.RowsCopied += r.RowsCopied // it decides on change data. The commit then counts the copies that are left
 	sum.FilesSearched += r.FilesSearched
 	return nil
@@ -237,8 +220,8 @@ func (s *Sandbox) noteChangeData(change *execution, files []File) {
 	}
 }
 
-// close ends the use of the sandbox. The transaction takes over its files, and deletes the uncommitted ones.
-func (s *Sandbox) close() {
+// Close ends the use of the sandbox. The transaction takes over its files, and deletes the uncommitted ones.
+func (s *Sandbox) Close() {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.mu.Lock()

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
 
@@ -15,7 +16,7 @@ import (
 func (t *transaction) beginRun(ctx context.Context) (*Tx, error) {
 	first := t.runs == 0
 	if first && ctx.Err() == nil && t.pollsLate() {
-		if known, err := t.begin(ctx, false); err == nil && known.holdsRows() { // an old version refuses nothing
+		if known, err := t.begin(ctx, false); err == nil && known.HoldsRows() { // an old version refuses nothing
 			tx := t.newTx(&snapshot{View: known, state: t.state})
 			tx.late = newLatePoll(ctx, known)
 			return tx, nil
@@ -29,7 +30,7 @@ func (t *transaction) beginRun(ctx context.Context) (*Tx, error) {
 }
 
 func (t *transaction) newTx(s *snapshot) *Tx {
-	tx := &Tx{t: t, snapshot: s, room: room{maxRows: maxTxRows, maxBytes: maxCallBytes, within: &t.room}}
+	tx := &Tx{t: t, snapshot: s, room: overlay.Room{MaxRows: maxTxRows, MaxBytes: maxCallBytes, Within: &t.room}}
 	t.replaceLast(tx)
 	return tx
 }
@@ -37,7 +38,7 @@ func (t *transaction) newTx(s *snapshot) *Tx {
 // replaceLast frees the room of the last run.
 func (t *transaction) replaceLast(tx *Tx) {
 	if t.last != nil {
-		t.last.room.free()
+		t.last.room.Free()
 	}
 	t.last = tx
 }
@@ -57,7 +58,7 @@ var errOwnCalls = errors.New("the transaction keeps conflicting, and its functio
 func (t *transaction) run(tx *Tx) {
 	defer func() {
 		tx.close()
-		t.overwrites.endRun(tx.version())
+		t.shared.EndRun(tx.version())
 	}()
 	if t.ownCalls == maxOwnCalls {
 		tx.refusal = errOwnCalls
@@ -65,7 +66,7 @@ func (t *transaction) run(tx *Tx) {
 	}
 	t.runs++
 	if t.runs >= watchedRun {
-		stop := t.queue.target.table.WatchCalls()
+		stop := t.queue.target.Table.WatchCalls()
 		defer func() {
 			t.ownCalls++
 			if called := stop(); !called {
@@ -85,7 +86,7 @@ func (t *transaction) run(tx *Tx) {
 func (tx *Tx) resultAt(version int64) (r Result) {
 	if tx.refusal == nil {
 		r.Version = version
-		setRows(&r, tx.counts)
+		change.SetRows(&r, tx.counts)
 	}
 	return r
 }
@@ -115,6 +116,6 @@ func (t *transaction) runAgain(ctx context.Context, r *rerun) {
 	}
 	tx.moving()
 	if tx.sandbox != nil { // it has the writes of others, so it can't be committed. It only let the function end
-		tx.sandbox.x.cleanUp(ctx)
+		tx.sandbox.Abandon(ctx)
 	}
 }

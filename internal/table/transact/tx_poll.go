@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/deltaskip/deltaskip/internal/run/host"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
+	"github.com/deltaskip/deltaskip/internal/table/overlay"
 	"github.com/deltaskip/deltaskip/internal/table/scan"
 )
 
@@ -29,7 +31,7 @@ type latePoll struct {
 	err  error       // ends the transaction
 }
 
-func newLatePoll(ctx context.Context, known *View) *latePoll {
+func newLatePoll(ctx context.Context, known *change.View) *latePoll {
 	return &latePoll{ctx: ctx, known: live.VersionOf(known.Txn), polling: semaphore.NewWeighted(1)}
 }
 
@@ -104,20 +106,20 @@ func (tx *Tx) pollAndFetch(ctx context.Context, next func(live.Version) scan.Que
 		return err
 	}
 	// A table that has taken the place of this one may have as many versions, but not the same Metadata.
-	if v.Txn.ReadVersion == known.Txn.ReadVersion && v.definition == known.definition {
+	if v.Txn.ReadVersion == known.Txn.ReadVersion && v.Definition() == known.Definition() {
 		fetching.Wait()
 		return nil
 	}
 	tx.snapshot = &snapshot{View: v, state: known.state}
-	if !v.holdsRows() {
+	if !v.HoldsRows() {
 		_, err = tx.toSandbox(tx.late.ctx)
 	}
 	return err
 }
 
 // fetchFor puts the rows of a query into the cache, if the query would do so.
-func (s *snapshot) fetchFor(ctx context.Context, q scan.Query, room *room) error {
-	b, err := s.bindQuery(q)
+func (s *snapshot) fetchFor(ctx context.Context, q scan.Query, room *overlay.Room) error {
+	b, err := bindQuery(s.View, q)
 	if err == nil && b.wholeRows && !q.Ordered {
 		_, err = s.rows(ctx, b.chosen, room)
 	}

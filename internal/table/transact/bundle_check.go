@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/log/ledger"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -48,11 +49,11 @@ func readsOf(transactions []*transaction) *readSet {
 
 // checkUpTo brings valid transactions up to the version of a view, or finds them stale. All have been checked up to the
 // same version.
-func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transaction) error {
+func (s *Transactor) checkUpTo(ctx context.Context, v *change.View, same ...*transaction) error {
 	d, free := s.compare(ctx, same[0].checked, v, same)
 	defer free()
 	if ctx.Err() != nil {
-		return notCommitted(ctx)
+		return change.NotCommitted(ctx)
 	}
 	for _, t := range same {
 		switch {
@@ -71,7 +72,7 @@ func (s *Transactor) checkUpTo(ctx context.Context, v *View, same ...*transactio
 
 // isContradicted reports whether the log may no longer have the run's version as it was read. A difference can't show
 // that, because it takes both versions from the log as it is now.
-func (t *transaction) isContradicted(ctx context.Context, log *deltalog.Log, v *View) bool {
+func (t *transaction) isContradicted(ctx context.Context, log *deltalog.Log, v *change.View) bool {
 	basis := t.checked.Basis()
 	if basis.Contradicted(t.checked.ReadVersion) {
 		return true
@@ -103,7 +104,7 @@ func (b *committedBundle) overtake(ctx context.Context, calls []*call) {
 	for _, c := range calls {
 		t := c.t
 		missed := c.slow && t.now == valid && t.checked.ReadVersion < b.version
-		if missed && t.tx.snapshot.definition.Same(b.definition) && b.writes.Touches(t.tx.reads...) {
+		if missed && t.tx.snapshot.Definition().Same(b.definition) && b.writes.Touches(t.tx.reads...) {
 			t.lose(ctx, t.conflictWithVersion(b.version, b.writes))
 		}
 	}
@@ -112,19 +113,19 @@ func (b *committedBundle) overtake(ctx context.Context, calls []*call) {
 // compare compares an older version with that of a view, for the reads of some transactions. All comparisons of a table
 // share one room, so the caller frees the difference.
 func (s *Transactor) compare(
-	ctx context.Context, old *conflict.Transaction, v *View, transactions []*transaction,
+	ctx context.Context, old *conflict.Transaction, v *change.View, transactions []*transaction,
 ) (_ *difference, free func()) {
 	room := groupRoom()
-	room.within = &s.comparing
-	return v.since(ctx, old, readsOf(transactions), room), room.free
+	room.Within = &s.comparing
+	return since(ctx, v, old, readsOf(transactions), room), room.Free
 }
 
-// since compares an older version with that of the view.
-func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *readSet, room *room) *difference {
+// since compares an older version with that of a view.
+func since(ctx context.Context, v *change.View, old *conflict.Transaction, reads *readSet, room *overlay.Room) *difference {
 	d := &difference{to: v.Txn.ReadVersion}
 	switch {
-	case old.ReadVersion > d.to || !v.definition.Same(live.DefinitionOf(old)):
-		d.doubt = rowConflict(conflict.MetadataChanged, d.to)
+	case old.ReadVersion > d.to || !v.Definition().Same(live.DefinitionOf(old)):
+		d.doubt = change.RowConflict(conflict.MetadataChanged, d.to)
 		d.doubt.Reason = conflict.MetadataChange
 		return d
 	case old.ReadVersion == d.to:
@@ -132,7 +133,7 @@ func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *read
 	}
 	for _, s := range reads.all {
 		if err := d.add(ctx, v, old, s, reads, room); err != nil { // in doubt, the rows have changed
-			d.doubt = rowConflict(conflict.ConcurrentWrite, d.to)
+			d.doubt = change.RowConflict(conflict.ConcurrentWrite, d.to)
 			d.doubt.Reason, d.doubt.Note = conflict.SkippingFailed, err.Error()
 			break
 		}
@@ -142,22 +143,22 @@ func (v *View) since(ctx context.Context, old *conflict.Transaction, reads *read
 
 // add adds the rows of one selector.
 func (d *difference) add(
-	ctx context.Context, v *View, old *conflict.Transaction, s *overlay.Selector, reads *readSet, room *room,
+	ctx context.Context, v *change.View, old *conflict.Transaction, s *overlay.Selector, reads *readSet, room *overlay.Room,
 ) error {
-	l, err := v.locate(s)
+	l, err := v.Locate(s)
 	if err != nil {
 		return err
 	}
-	before, err := l.files(ctx, old)
+	before, err := l.Files(ctx, old)
 	if err != nil {
 		return err
 	}
-	after, err := l.files(ctx, v.Txn)
+	after, err := l.Files(ctx, v.Txn)
 	if err != nil {
 		return err
 	}
 	findGone := func(ctx context.Context) error {
-		parts, err := v.partsOnlyIn(ctx, before, after)
+		parts, err := v.PartsOnlyIn(ctx, before, after)
 		if err != nil {
 			return err
 		}
@@ -166,11 +167,11 @@ func (d *difference) add(
 		return err
 	}
 	findCome := func(ctx context.Context) error {
-		parts, err := v.partsOnlyIn(ctx, after, before)
+		parts, err := v.PartsOnlyIn(ctx, after, before)
 		if err != nil {
 			return err
 		}
-		rows, err := l.fetch(ctx, parts, room)
+		rows, err := l.Fetch(ctx, parts, room)
 		d.come.Apply(overlay.Edit{New: rows})
 		return err
 	}
@@ -179,14 +180,14 @@ func (d *difference) add(
 
 // rowsIn returns at least the rows that one selector of the set chooses in some parts of the set's version.
 func (reads *readSet) rowsIn(
-	ctx context.Context, v *View, s *overlay.Selector, parts []filePart, room *room,
+	ctx context.Context, v *change.View, s *overlay.Selector, parts []change.FilePart, room *overlay.Room,
 ) (rows []*overlay.Row, err error) {
-	byPath := make(map[string]filePart, len(parts))
+	byPath := make(map[string]change.FilePart, len(parts))
 	for _, p := range parts {
 		byPath[p.Path] = p
 	}
 	for _, r := range reads.rows {
-		if p, ok := byPath[r.Path]; ok && p.has(r.Position) {
+		if p, ok := byPath[r.Path]; ok && p.Has(r.Position) {
 			rows = append(rows, r)
 		}
 	}
@@ -194,43 +195,12 @@ func (reads *readSet) rowsIn(
 	if unplaced.Len() == 0 {
 		return rows, nil
 	}
-	l, err := v.locate(unplaced)
+	l, err := v.Locate(unplaced)
 	if err != nil {
 		return nil, err
 	}
-	found, err := l.fetch(ctx, parts, room)
+	found, err := l.Fetch(ctx, parts, room)
 	return append(rows, found...), err
-}
-
-// partsOnlyIn returns the rows that are live in one list of files, and not in another.
-func (v *View) partsOnlyIn(ctx context.Context, own, other []File) (parts []filePart, err error) {
-	others := make(map[string]File, len(other))
-	for _, f := range other {
-		others[f.Path] = f
-	}
-	var marked []*filePart
-	for _, f := range own {
-		if same, both := others[f.Path]; !both {
-			parts = append(parts, filePart{Add: f.Add})
-		} else if same.Key() != f.Key() {
-			marked = append(marked, &filePart{Add: f.Add})
-		}
-	}
-	err = eachFile(ctx, pagedFilesAtOnce(v.Source), marked, func(ctx context.Context, p *filePart) error {
-		here, err := v.Source.Vector(ctx, p.DeletionVector, -1)
-		if err != nil {
-			return err
-		}
-		there, err := v.Source.Vector(ctx, others[p.Path].DeletionVector, -1)
-		p.among = there.AndNot(here)
-		return err
-	})
-	for _, p := range marked {
-		if p.among.Cardinality() > 0 {
-			parts = append(parts, *p)
-		}
-	}
-	return parts, err
 }
 
 // touches reports whether some reads may have other rows in the newer version.

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"cmp"
@@ -15,13 +15,14 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/logstore"
 	"github.com/deltaskip/deltaskip/predicate"
 )
 
 // commit commits a group.
 func (q *Queue) commit(group []*call) gather.Outcome[*call] {
-	defer q.target.reservations.beginCommit(false)()
+	defer q.reservations.beginCommit(false)()
 	began := time.Now()
 	answers, split := q.answers(group)
 	if split {
@@ -143,9 +144,9 @@ func (q *Queue) sortOut(calls []*call) (left []*call) {
 		case c.answered():
 		case c.ctx.Err() != nil:
 			c.reply(c.canceled())
-		case q.target.table.Life.Err() != nil:
+		case q.target.Table.Life.Err() != nil:
 			c.reply(answer{err: conflict.ErrClosed})
-		case mayWait && q.target.reservations.holdBack(c, c.request.writePrint):
+		case mayWait && q.reservations.holdBack(c, c.request.writePrint):
 			c.reply(answer{route: held})
 		default:
 			left = append(left, c)
@@ -160,16 +161,18 @@ func (q *Queue) carryOut(calls []*call, run *groupRun) (answers []answer, split 
 	if calls[0].t != nil {
 		commitAll = transactAll
 	}
-	target := q.target.within(budgetOf(calls))
-	target.group = run
+	target := q.target.Within(budgetOf(calls))
+	target.Reserve = nil
+	target.GivesWay = run.givesWay
+	target.OnCommit = func() { run.preparing = time.Since(run.began) }
 	ctx, stop := q.share(calls, run)
-	answers, err := commitAll(q.waits.Attach(host.Shared(ctx, q.target.table.Life)), target, calls)
+	answers, err := commitAll(q.waits.Attach(host.Shared(ctx, q.target.Table.Life)), target, run, calls)
 	interrupted := ctx.Err() != nil
 	stop()
 	q.preparing = cmp.Or(run.preparing, q.preparing)
 	switch {
 	case err == nil, errors.Is(err, conflict.ErrOutcomeUnknown):
-	case interrupted && (len(calls) > 1 || q.target.table.Life.Err() != nil):
+	case interrupted && (len(calls) > 1 || q.target.Table.Life.Err() != nil):
 		return slices.Repeat([]answer{{route: sameGroup}}, len(calls)), false
 	case len(calls) > 1 && (run.gaveWay || mayBeOneCall(err)):
 		return nil, true
@@ -196,7 +199,7 @@ func (q *Queue) share(calls []*call, run *groupRun) (_ context.Context, stop fun
 		callers[i] = c.ctx
 	}
 	var inDoubt []answer // the work stays with one write, so the answers don't change
-	return gather.Share(q.target.table.Life, callers, func(i int, unknown error) {
+	return gather.Share(q.target.Table.Life, callers, func(i int, unknown error) {
 		if inDoubt == nil {
 			inDoubt = run.answersAfter(unknown)
 		}
@@ -208,27 +211,38 @@ func (q *Queue) share(calls []*call, run *groupRun) (_ context.Context, stop fun
 	})
 }
 
-// upsertCalls is [upsertAll] for the calls of a group.
-func upsertCalls(ctx context.Context, t Target, calls []*call) ([]answer, error) {
-	requests := make([]*request, len(calls))
-	for i, c := range calls {
-		requests[i] = c.request
+// upsertCalls commits the requests of a group.
+func upsertCalls(ctx context.Context, t change.Target, run *groupRun, calls []*call) ([]answer, error) {
+	group := &change.Upserts{}
+	for _, c := range calls {
+		group.Requests = append(group.Requests, c.request.Request)
 	}
-	answers, err := upsertAll(ctx, t, requests)
-	if t.group.gaveWay { // the requests go on in smaller groups, and at last alone
+	t.Reserve = run.holdBackAppends
+	run.answersAfter = func(err error) []answer { return answersOf(group.AnswersAfter(err)) }
+	answers, err := group.Commit(ctx, t)
+	if run.gaveWay { // the requests go on in smaller groups, and at last alone
 		for i, c := range calls {
-			c.budget.LoseWith(t.budget)
+			c.budget.LoseWith(t.Budget)
 			c.request.conflicts = append(c.request.conflicts, answers[i].Conflicts...)
 		}
 		return slices.Repeat([]answer{goOn}, len(calls)), err
 	}
-	return answers, err
+	return answersOf(answers), err
+}
+
+func answersOf(ofUpserts []change.Answer) []answer {
+	routes := [...]route{final, change.AtOnce: sameGroup, change.AfterGroup: afterGroup}
+	answers := make([]answer, len(ofUpserts))
+	for i, a := range ofUpserts {
+		answers[i] = answer{route: routes[a.Again], Result: a.Result, err: a.Err}
+	}
+	return answers
 }
 
 // ofOneCall are errors that may concern only some calls of a group: a rule that they break, a batch number that the
 // table has already, or a file with their keys that can't be read or changed.
 var ofOneCall = []error{
-	errAlone, ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
+	change.ErrAlone, change.ErrAppendOnly, conflict.ErrTransaction, conflict.ConcurrentTransaction,
 	logstore.ErrNotFound, action.ErrOutside, action.ErrLimit, leaf.ErrCorrupt, leaf.ErrUnsupported,
 	deletionvector.ErrCorrupt, strays.ErrDoubted,
 }
@@ -237,6 +251,6 @@ var ofOneCall = []error{
 // so if the store fails, or if their budget is spent.
 func mayBeOneCall(err error) bool {
 	_, tooLarge := errors.AsType[*predicate.BindError](err) // each predicate was bound before, but not their union
-	return isAboutRow(err) || host.IsPanic(err) || tooLarge ||
+	return change.IsAboutRow(err) || host.IsPanic(err) || tooLarge ||
 		slices.ContainsFunc(ofOneCall, func(e error) bool { return errors.Is(err, e) })
 }

@@ -1,8 +1,7 @@
-package change
+package transact
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 )
 
@@ -64,7 +64,7 @@ var goOn = answer{route: backToCaller}
 // newCall must be called by the caller's goroutine.
 func (q *Queue) newCall(ctx context.Context, o Options, actions []action.Action, budget *retry.Budget) *call {
 	o.Actions = nil
-	c := &call{ctx: ctx, budget: budget, options: o, actions: actions, nested: q.target.table.NoteCall()}
+	c := &call{ctx: ctx, budget: budget, options: o, actions: actions, nested: q.target.Table.NoteCall()}
 	for _, a := range actions {
 		if txn, _ := a.(*action.Txn); txn != nil {
 			c.apps = append(c.apps, txn.AppID)
@@ -122,11 +122,7 @@ func (c *call) reply(a answer) {
 	}
 }
 
-func (c *call) canceled() answer { return answer{err: notCommitted(c.ctx)} }
-
-func notCommitted(ctx context.Context) error {
-	return fmt.Errorf("not committed: %w", ctx.Err())
-}
+func (c *call) canceled() answer { return answer{err: change.NotCommitted(c.ctx)} }
 
 // await returns the queue's answer to a call, and releases the call's reservation. The route is held only if the call
 // has spent its budget while it was held back.
@@ -137,7 +133,7 @@ func (q *Queue) await(c *call) answer {
 		if a.route != held {
 			return a
 		}
-		_ = q.target.reservations.wait(c.ctx, c.heldBy.released, c.budget) // a queue that closes waits for the call
+		_ = q.reservations.wait(c.ctx, c.heldBy.released, c.budget) // a queue that closes waits for the call
 		if c.ctx.Err() != nil {
 			return c.canceled()
 		}

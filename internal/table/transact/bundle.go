@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"cmp"
@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/conflict"
 	"github.com/deltaskip/deltaskip/internal/run/alarm"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 	"github.com/deltaskip/deltaskip/internal/table/live"
 	"github.com/deltaskip/deltaskip/internal/table/overlay"
 )
@@ -28,14 +28,16 @@ const (
 //	check     which transactions would read the same rows in the newest version?     (bundle_check.go)
 //	admit     in order of arrival, those whose rows no earlier member has touched
 //	reruns    the fast ones among the others run again, one after the other, on the writes of the members so far
-//	write     the net effect of all members, and commit it with all their reads    (tx_effect.go)
+//	write     the net effect of all members, and commit it with all their reads    (package change)
 //
-// These steps are [bundle.attempt]. If the commit loses, [execution.run] repeats them by its [retry.Policy], which
+// These steps are [bundle.attempt]. If the commit loses, [change.CommitEffects] repeats them, and
 // makes a claim by the second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
 type bundle struct {
 	*Transactor
-	calls []*call
-	x     *execution
+	calls  []*call
+	run    *groupRun
+	budget *retry.Budget
+	losses []*conflict.Conflict // of its commits, once it has ended
 
 	// These are of the current attempt.
 	snapshot  *snapshot
@@ -47,21 +49,21 @@ type bundle struct {
 
 // transactAll commits transactions as one version. The error is that of the commit as a whole, which is also in the
 // answers of its members.
-func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer, err error) {
-	b := &bundle{Transactor: calls[0].t.Transactor, calls: calls, x: newExecution(t, calls[0].options)}
-	b.x.small = true
-	t.group.answersAfter = func(err error) []answer { return b.answers(Result{}, err) }
+func transactAll(ctx context.Context, t change.Target, run *groupRun, calls []*call) (answers []answer, err error) {
+	b := &bundle{Transactor: calls[0].t.Transactor, calls: calls, run: run, budget: t.Budget}
+	run.answersAfter = func(err error) []answer { return b.answers(Result{}, err) }
 	defer func() {
 		if v := recover(); v != nil { // it may have come from a callback of the commit
 			err = fmt.Errorf("%w: %w", conflict.ErrOutcomeUnknown, host.Recovered(v))
 			answers = slices.Repeat([]answer{{err: err}}, len(calls))
 		}
 	}()
-	t.group.queue.lastBundle.overtake(ctx, calls)
-	t.group.queue.lastBundle = nil
-	result, err := b.x.run(ctx, b.attempt)
+	run.queue.lastBundle.overtake(ctx, calls)
+	run.queue.lastBundle = nil
+	result, err := change.CommitEffects(ctx, t, calls[0].options, b.attempt)
+	b.losses = result.Conflicts
 	if err == nil && b.active.Load() > int64(len(calls)) {
-		t.group.queue.lastBundle = &committedBundle{result.Version, b.snapshot.definition, b.writes}
+		run.queue.lastBundle = &committedBundle{result.Version, b.snapshot.Definition(), b.writes}
 	}
 	if ctx.Err() == nil && b.endedByLosing(err) {
 		return b.sendBackCauses(ctx)
@@ -69,31 +71,18 @@ func transactAll(ctx context.Context, t Target, calls []*call) (answers []answer
 	return b.answers(result, err), err
 }
 
-func (b *bundle) attempt(ctx context.Context) error {
-	x := b.x
-	x.call.PassOn() // each member has polled the log during its call
-	x.discardAll()
-	x.resetResult(x.result.Attempts + 1)
+// attempt returns the net effect of the transactions on a version. It returns nil if there is nothing to commit.
+func (b *bundle) attempt(ctx context.Context, v *change.View) (*change.Effect, error) {
 	b.members, b.writes, b.reads = nil, &overlay.Overlay{}, nil
 	b.operation = ""
-	txn, _, err := x.beginReading(ctx)
-	if err == nil && x.needsNewest(txn) {
-		txn, err = x.beginNewest(ctx)
-	}
-	if err == nil {
-		x.view, err = newView(x.Target, txn)
-	}
-	if err != nil {
-		return err
-	}
-	b.snapshot = &snapshot{View: x.view, state: b.state, ofBundle: true}
+	b.snapshot = &snapshot{View: v, state: b.state, ofBundle: true}
 	if err := b.check(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if err := b.rerunAll(ctx, b.admit(ctx)); err != nil {
-		return err
+		return nil, err
 	}
-	return b.write(ctx)
+	return b.effect(), nil
 }
 
 // check brings the transactions up to the bundle's version, or finds them stale.
@@ -129,7 +118,7 @@ func (b *bundle) admit(ctx context.Context) (losers []*call) {
 		}
 		switch {
 		case !t.now.inQueue(): // an earlier attempt has sent it back
-		case t.now == stale && (t.isSlow() || t.budget.Spent() || !b.snapshot.holdsRows()):
+		case t.now == stale && (t.isSlow() || t.budget.Spent() || !b.snapshot.HoldsRows()):
 			t.on(sentBack)
 		case b.holdsBack(c):
 		case t.now == valid:
@@ -150,7 +139,7 @@ func (b *bundle) fits(c *call) bool {
 
 // holdsBack reports whether the last run of a transaction changes rows that are reserved.
 func (b *bundle) holdsBack(c *call) bool {
-	return c.heldBy != nil || b.x.reservations.holdBack(c, func(*View) *footprint { return c.t.tx.writePrint() })
+	return c.heldBy != nil || b.queue.reservations.holdBack(c, func(*change.View) *footprint { return c.t.tx.writePrint() })
 }
 
 // add makes a transaction the next member. A function that has returned an error has read, too: the error is only right
@@ -179,14 +168,14 @@ func (b *bundle) rerunAll(ctx context.Context, losers []*call) error {
 		}
 		b.rerun(ctx, c)
 		if ctx.Err() != nil {
-			return notCommitted(ctx)
+			return change.NotCommitted(ctx)
 		}
 		if c.t.now == stacked && !b.fits(c) { // it waits for a bundle of its new kind
 			c.t.lose(ctx, b.conflictWithMembers(c.t))
 		}
 		if c.t.now == stacked && !b.holdsBack(c) {
 			b.add(c)
-			keptRows, keptBytes := c.t.tx.room.taken()
+			keptRows, keptBytes := c.t.tx.room.Taken()
 			rows += keptRows
 			bytes += keptBytes
 		}
@@ -204,7 +193,7 @@ func (b *bundle) prefetch(ctx context.Context, losers []*call) {
 	}
 	var reads overlay.Selection
 	for _, c := range losers {
-		if c.t.tx.snapshot.definition == b.snapshot.definition {
+		if c.t.tx.snapshot.Definition() == b.snapshot.Definition() {
 			reads.Add(c.t.tx.reads...)
 		}
 	}
@@ -245,68 +234,27 @@ func (b *bundle) rerun(ctx context.Context, c *call) {
 	t.on(event)
 }
 
-// work returns the net effect of the members, and what the table's history says about it.
-func (b *bundle) work(ctx context.Context) (*effect, error) {
-	x := b.x
-	w, err := newEffect(ctx, x.view, b.writes, b.reads)
-	if err != nil {
-		return nil, err
-	}
-	var statements []*statement
-	members := 0
+// effect returns the net effect of the members, or nil if none writes. If they undo each other, the version has no
+// files. It still has to exist, because they saw each other's rows.
+func (b *bundle) effect() *change.Effect {
+	e := &change.Effect{Writes: b.writes, Reads: b.reads}
+	writes := false
 	for _, c := range b.members {
 		if c.t.tx.refusal != nil {
 			continue
 		}
-		members++
+		e.Members++
+		e.Actions = append(e.Actions, c.actions...)
+		writes = writes || c.t.tx.writes()
 		if c.t.statement != nil {
-			statements = append(statements, c.t.statement)
+			e.Statements = append(e.Statements, c.t.statement)
 		}
 	}
-	return w, w.describe(members, statements)
-}
-
-// write writes and commits the net effect of the members. If they undo each other, the version has no files. It still
-// has to exist, because they saw each other's rows.
-func (b *bundle) write(ctx context.Context) (err error) {
-	x, txn := b.x, b.snapshot.Txn
-	var actions []action.Action
-	writes := false
-	for _, c := range b.members {
-		if c.t.tx.refusal == nil {
-			actions = append(actions, c.actions...)
-			writes = writes || c.t.tx.writes()
-		}
-	}
-	if !writes && len(actions) == 0 {
-		x.result.Version = txn.ReadVersion
+	if !writes && len(e.Actions) == 0 {
 		return nil
 	}
-	ctx = host.OnBehalfOf(ctx, b.members[0].ctx) // the bundle's first call may have been sent back
-	w, err := b.work(ctx)
-	if err != nil {
-		return err
-	}
-	x.setWork(w)
-	var files []File
-	if len(x.plan.reads) > 0 {
-		if files, err = x.table.FilesAt(ctx, txn, x.plan.reads...); err != nil {
-			return err
-		}
-	}
-	if err := x.writeFiles(ctx, files); err != nil {
-		return err
-	}
-	if err := x.work.confirm(x.result, files); err != nil {
-		return err
-	}
-	own := *txn // functions that take too long still read txn
-	own.Actions = append(x.actions(files), actions...)
-	own.Reads, own.FindRow, own.MarksRowsRead = x.plan.reads, x.plan.findRow, x.plan.marksRowsRead
-	for _, f := range files {
-		own.ReadFiles = append(own.ReadFiles, readFileOf(f))
-	}
-	return x.commitTransaction(ctx, &own)
+	e.Caller = b.members[0].ctx // the bundle's first call may have been sent back
+	return e
 }
 
 // answers returns the answers to all calls, given the result of the bundle.
@@ -337,7 +285,7 @@ func (b *bundle) answers(result Result, err error) []answer {
 			a.err = c.t.tx.refusal
 		default:
 			a.Result = result
-			setRows(&a.Result, c.t.tx.counts)
+			change.SetRows(&a.Result, c.t.tx.counts)
 			if result.Committed.TxnID != "" {
 				a.Position, a.Shared = position, len(positions)-1
 			}

@@ -1,4 +1,4 @@
-package change
+package transact
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/run/gather"
 	"github.com/deltaskip/deltaskip/internal/run/holdup"
 	"github.com/deltaskip/deltaskip/internal/run/retry"
+	"github.com/deltaskip/deltaskip/internal/table/change"
 )
 
 // reservations let slow functions commit on rows that other calls of the process keep changing. They are advice: every
@@ -72,6 +73,26 @@ func (s *reservations) seize(f *footprint) (r *reservation, appends []<-chan str
 	return r, appends
 }
 
+// reserveReads reserves the rows that a slow change has read, if it commits alone and has lost. If that isn't possible,
+// the change goes on without a reservation.
+//
+// Only the attempt after the first loss reserves rows. Later ones have a claim, and the queue may be waiting for that
+// claim, so they must not wait for the queue.
+func (s *reservations) reserveReads(ctx context.Context, loss change.Loss) (release func()) {
+	if len(loss.Conflicts) > 1 || loss.Took < rerunTimeout {
+		return func() {}
+	}
+	reads := footprintOfReads(loss.View, loss.Reads)
+	reads.lostToAppend = lostToAppend(loss.Conflicts)
+	first := loss.Conflicts[0]
+	reads.ignoresAppends = first.Isolation.Level == conflict.WriteSerializable && !first.Winner.BlindAppend
+	r := s.ask(reads)
+	if r.await(ctx, loss.Budget) == nil {
+		r.limitTo(loss.Took)
+	}
+	return r.release
+}
+
 // await waits until the reservation is granted, and no other call is still changing its rows. It returns early, without
 // an error, if the budget is spent.
 func (r *reservation) await(ctx context.Context, b *retry.Budget) error {
@@ -122,7 +143,7 @@ func (s *reservations) wait(ctx context.Context, obstacle <-chan struct{}, b *re
 		case <-s.closed:
 			return conflict.ErrClosed
 		case <-ctx.Done():
-			return notCommitted(ctx)
+			return change.NotCommitted(ctx)
 		case <-due:
 		}
 	}
@@ -206,7 +227,7 @@ func (s *reservations) anyGranted() bool {
 
 // holdBack reports whether a call has to wait for a reservation, and sets c.heldBy if so. It asks for the call's writes
 // only if some rows are reserved.
-func (s *reservations) holdBack(c *call, writes func(*View) *footprint) bool {
+func (s *reservations) holdBack(c *call, writes func(*change.View) *footprint) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.nested || s.isClosed {
