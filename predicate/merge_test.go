@@ -49,7 +49,8 @@ func FuzzParseMerge(f *testing.F) {
 		f.Add("MERGE INTO " + written + " WHEN MATCHED AND t.id > ? THEN UPDATE SET t.p.id = s.id, day = DEFAULT " +
 			"WHEN NOT MATCHED BY TARGET THEN INSERT (id) VALUES (id) WHEN NOT MATCHED BY SOURCE THEN DELETE;")
 	}
-	f.Add("MERGE WITH SCHEMA EVOLUTION INTO t USING s ON true WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT *")
+	f.Add("MERGE WITH SCHEMA EVOLUTION INTO t USING s ON true WHEN MATCHED THEN UPDATE SET * " +
+		"WHEN NOT MATCHED THEN INSERT *")
 	target, source := mergeTables(f)
 	f.Fuzz(func(t *testing.T, sql string) {
 		m, err := ParseMerge(sql, make([]any, strings.Count(sql, "?")))

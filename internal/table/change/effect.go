@@ -29,8 +29,8 @@ type effect struct {
 	searches       map[string][]*Locator // by path: they find the other removed rows
 }
 
-// newEffect returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the view's
-// version. reads must cover all rows that it removes.
+// newEffect returns the work that writes the net effect of an overlay. The rows of the overlay must be those of the
+// view's version. reads must cover all rows that it removes.
 func newEffect(ctx context.Context, v *View, o *overlay.Overlay, reads overlay.Selection) (*effect, error) {
 	e := &effect{
 		view: v, places: map[string][]int64{}, fileRows: map[string]int64{}, searches: map[string][]*Locator{},

@@ -14,8 +14,8 @@ import (
 // MaxMemoryRows limits the keys, predicates and rows that a transaction keeps in memory.
 const MaxMemoryRows = 5000
 
-// A Memory is a transaction that has its rows in memory. Each kind of write has a method InMemory, which returns an edit
-// of these rows, or [overlay.ErrNeedsFiles].
+// A Memory is a transaction that has its rows in memory. Each kind of write has a method InMemory, which returns an
+// edit of these rows, or [overlay.ErrNeedsFiles].
 type Memory struct {
 	*View
 	Room *overlay.Room

@@ -53,8 +53,8 @@ func (noSteps) find(context.Context, *View, File, *replacementBuffer) (Marks, er
 type plan struct {
 	// reads cover all rows that decide what the work does. Files in which no such row can be are left alone.
 	reads []conflict.Read
-	// byPredicate says that the work takes exactly the rows for which its only read is TRUE. That read may use the clock.
-	// Other reads never change their meaning.
+	// byPredicate says that the work takes exactly the rows for which its only read is TRUE. That read may use the
+	// clock. Other reads never change their meaning.
 	byPredicate bool
 	updates     bool // find reads whole rows, and replaces them
 

@@ -124,7 +124,8 @@ func TestResults(t *testing.T) {
 
 // Invariant 4.
 func TestRefusalsNeedNoRow(t *testing.T) {
-	table := must(deltaskip.InMemory(t.Context(), columnsOf("id:int,at:timestamp,p:struct<x:int>"), deltaskip.Definition{}))
+	columns := columnsOf("id:int,at:timestamp,p:struct<x:int>")
+	table := must(deltaskip.InMemory(t.Context(), columns, deltaskip.Definition{}))
 	defer table.Close()
 	source := batchOf(t, "id:int,op:string", "")
 	const deleting = " WHEN MATCHED THEN DELETE"
@@ -192,7 +193,9 @@ func TestAppendOnlyTablesTakeOnlyInserts(t *testing.T) {
 func TestSourcesMayHaveTheTypesOfAnAppend(t *testing.T) {
 	s := arrow.NewSchema([]arrow.Field{
 		{Name: "ID", Type: arrow.PrimitiveTypes.Uint64},
-		{Name: "s", Type: &arrow.DictionaryType{IndexType: arrow.PrimitiveTypes.Int8, ValueType: arrow.BinaryTypes.String}},
+		{Name: "s", Type: &arrow.DictionaryType{
+			IndexType: arrow.PrimitiveTypes.Int8, ValueType: arrow.BinaryTypes.String,
+		}},
 		{Name: "n", Type: arrow.Null, Nullable: true},
 		{Name: "l", Type: arrow.LargeListOf(arrow.PrimitiveTypes.Uint8)},
 		{Name: "unused", Type: arrow.FixedWidthTypes.Timestamp_ns},
@@ -266,7 +269,8 @@ func TestSmallMergesShareVersions(t *testing.T) {
 		var inserted int64
 		for _, r := range results {
 			inserted += r.RowsInserted
-			if info := r.Change.Committed.Written.Info; r.RowsInserted+r.RowsUpdated != 2 || info.Operation() != "MERGE" {
+			info := r.Change.Committed.Written.Info
+			if r.RowsInserted+r.RowsUpdated != 2 || info.Operation() != "MERGE" {
 				t.Errorf("the result is %+v, of a %s", r, info.Operation())
 			}
 		}
@@ -325,7 +329,8 @@ func TestLongComparisonsReportAndStop(t *testing.T) {
 		}
 	}}
 	const sql = "MERGE INTO t USING s ON t.id + s.id < 0 WHEN MATCHED THEN DELETE"
-	if _, err := tableOf(t, rows).MergeRowsWith(ctx, sql, rows, o); !errors.Is(err, context.Canceled) || len(reports) != 1 {
+	_, err := tableOf(t, rows).MergeRowsWith(ctx, sql, rows, o)
+	if !errors.Is(err, context.Canceled) || len(reports) != 1 {
 		t.Errorf("the error is %v, after the reports %v", err, reports)
 	}
 }

@@ -149,8 +149,8 @@ func (s *State) reserve(ctx context.Context, id poolID, f *schema.Field, dst []i
 	return nil
 }
 
-// keepingMarks returns a transaction whose new metadata, if any, has the marks of the version that it read. The metadata
-// may come from an earlier version.
+// keepingMarks returns a transaction whose new metadata, if any, has the marks of the version that it read. The
+// metadata may come from an earlier version.
 func keepingMarks(txn *conflict.Transaction) (*conflict.Transaction, error) {
 	for i, a := range txn.Actions {
 		m, _ := a.(*action.Metadata)

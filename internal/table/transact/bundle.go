@@ -139,7 +139,8 @@ func (b *bundle) fits(c *call) bool {
 
 // holdsBack reports whether the last run of a transaction changes rows that are reserved.
 func (b *bundle) holdsBack(c *call) bool {
-	return c.heldBy != nil || b.queue.reservations.holdBack(c, func(*change.View) *footprint { return c.t.tx.writePrint() })
+	writes := func(*change.View) *footprint { return c.t.tx.writePrint() }
+	return c.heldBy != nil || b.queue.reservations.holdBack(c, writes)
 }
 
 // add makes a transaction the next member. A function that has returned an error has read, too: the error is only right

@@ -121,7 +121,9 @@ func (s *Transactor) compare(
 }
 
 // since compares an older version with that of a view.
-func since(ctx context.Context, v *change.View, old *conflict.Transaction, reads *readSet, room *overlay.Room) *difference {
+func since(
+	ctx context.Context, v *change.View, old *conflict.Transaction, reads *readSet, room *overlay.Room,
+) *difference {
 	d := &difference{to: v.Txn.ReadVersion}
 	switch {
 	case old.ReadVersion > d.to || !v.Definition().Same(live.DefinitionOf(old)):
@@ -143,7 +145,8 @@ func since(ctx context.Context, v *change.View, old *conflict.Transaction, reads
 
 // add adds the rows of one selector.
 func (d *difference) add(
-	ctx context.Context, v *change.View, old *conflict.Transaction, s *overlay.Selector, reads *readSet, room *overlay.Room,
+	ctx context.Context, v *change.View, old *conflict.Transaction,
+	s *overlay.Selector, reads *readSet, room *overlay.Room,
 ) error {
 	l, err := v.Locate(s)
 	if err != nil {

@@ -1,7 +1,9 @@
 // Package transact decides which calls of one process commit together, and runs transactions. Package change does the
 // work on rows and files. Its invariants hold here too, and its tests are those of both.
 //
-// Upserts, deletes by keys and transactions wait in a [Queue]. Those that wait together become a group, and one version.
+// Upserts, deletes by keys and transactions wait in a [Queue]. Those that wait together become a group, and one
+// version.
+//
 // The group's transaction passes through the committer's queue, where it meets appends and compactions. It doesn't
 // linger there. With a single queue, those would have to wait for searches, and for the reruns of transactions.
 //

@@ -217,7 +217,11 @@ func (g *admission) fits(c *call) bool {
 		return true
 	}
 	return sameOptions(g.first.options, c.options) &&
-		(c.request == nil || slices.EqualFunc(g.first.request.Options().Keys, c.request.Options().Keys, strings.EqualFold))
+		(c.request == nil || c.request.hasKeysOf(g.first.request))
+}
+
+func (r *request) hasKeysOf(other *request) bool {
+	return slices.EqualFunc(r.Options().Keys, other.Options().Keys, strings.EqualFold)
 }
 
 func sameOptions(a, b Options) bool {

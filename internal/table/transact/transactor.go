@@ -14,7 +14,7 @@ import (
 
 // A transaction that needs more memory than this moves to a sandbox.
 const (
-	maxTxRows         = change.MaxMemoryRows // keys and predicates that it reads, rows that it fetches, and rows that it writes
+	maxTxRows         = change.MaxMemoryRows // each: keys and predicates that it reads, rows fetched, rows written
 	maxCallPredicates = 100
 )
 

@@ -44,7 +44,9 @@ func (s *snapshot) rows(ctx context.Context, chosen *overlay.Selector, room *ove
 }
 
 // fetch reads the rows of a selector, and puts them into the cache.
-func (s *snapshot) fetch(ctx context.Context, chosen *overlay.Selector, room *overlay.Room) (all []*overlay.Row, err error) {
+func (s *snapshot) fetch(
+	ctx context.Context, chosen *overlay.Selector, room *overlay.Room,
+) (all []*overlay.Row, err error) {
 	if chosen.Columns != nil && !s.TracksRows() { // a scan tells no row ids
 		all, err = s.lookUp(ctx, chosen, room)
 	} else {

@@ -54,7 +54,8 @@ func (p *planner) merging() merging {
 			m.source = append(m.source, r)
 		}
 	}
-	spelling := pick(p.d, "t.# = s.new_#", "s.new_# = #", "# <=> new_#", "# + 1 = new_# + 1", "# BETWEEN new_# AND new_#")
+	spelling := pick(p.d,
+		"t.# = s.new_#", "s.new_# = #", "# <=> new_#", "# + 1 = new_# + 1", "# BETWEEN new_# AND new_#")
 	m.on = pairing{strings.ReplaceAll(spelling, "#", name), func(t, s row) bool {
 		return name == "id" && t.id == s.id || name == "k" && t.k == s.k
 	}}
