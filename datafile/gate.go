@@ -191,6 +191,16 @@ func (t *Table) Convert(batch arrow.RecordBatch, mem memory.Allocator) (arrow.Re
 // lacks stay as they are. A generated column follows its sources if they change, unless changed gives it a new value.
 // A new value of an identity column is an error.
 func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (arrow.RecordBatch, error) {
+	return t.update(old, changed, true, mem)
+}
+
+// Assigned is like [Table.Updated] if changed repeats no old values. So it checks each value of a generated column that
+// it has, even if that is the old one.
+func (t *Table) Assigned(old, changed arrow.RecordBatch, mem memory.Allocator) (arrow.RecordBatch, error) {
+	return t.update(old, changed, false, mem)
+}
+
+func (t *Table) update(old, changed arrow.RecordBatch, repeats bool, mem memory.Allocator) (arrow.RecordBatch, error) {
 	mem = zeroed.Allocator(mem)
 	before, err := t.convertNew(old, mem)
 	if err != nil {
@@ -208,7 +218,8 @@ func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (a
 	}
 	all := bitset.Range(0, after.len)
 	for i, f := range t.columns {
-		if err := after.fill(i, after.lacking(i), before.columns[i], mem); err != nil {
+		lacking := after.lacking(i)
+		if err := after.fill(i, lacking, before.columns[i], mem); err != nil {
 			return nil, err
 		}
 		switch {
@@ -217,7 +228,10 @@ func (t *Table) Updated(old, changed arrow.RecordBatch, mem memory.Allocator) (a
 				return nil, rowError(int(row), "an identity column can't be updated").inField(f.Name)
 			}
 		case isGenerated(f) && t.rules != nil:
-			after.setMissing(i, without(all, differences(before.columns[i], after.columns[i], f.Type)))
+			if repeats {
+				lacking = without(all, differences(before.columns[i], after.columns[i], f.Type))
+			}
+			after.setMissing(i, lacking)
 		}
 	}
 	if err := t.completeAndCheck(after, &oldRows{before, all}, mem); err != nil {

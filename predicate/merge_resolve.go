@@ -21,7 +21,7 @@ import (
 // such a column can be set, but not read.
 func (m *Merge) Resolve(existing, target, source *schema.Table) (*Merge, *schema.Table, error) {
 	sourceName := m.source[len(m.source)-1]
-	for namesColumn(sourceName, target) {
+	for namesColumn(sourceName, target) || m.hasOtherUseFor(sourceName) {
 		sourceName += "_"
 	}
 	columns := schema.Type{Kind: schema.Struct, Nested: &schema.Nested{Fields: source.Fields}}
@@ -53,6 +53,16 @@ func (m *Merge) Resolve(existing, target, source *schema.Table) (*Merge, *schema
 	}
 	return resolved, joined, nil
 }
+
+// hasOtherUseFor reports whether the statement may have a name as a word of SQL, or as a text that [CheckQuotes] would
+// take for a column.
+func (m *Merge) hasOtherUseFor(name string) bool {
+	name = strings.ToLower(name)
+	return isWordOfValues(name) || strings.Contains(strings.ToLower(m.sql), `"`+name+`"`)
+}
+
+// isWordOfValues reports whether a word in lower case is a value by itself.
+func isWordOfValues(word string) bool { return word == "default" || namelessCalls[word] }
 
 // resolveClause resolves the columns that a clause sets, and adapts its parameters.
 func (m *Merge) resolveClause(c *MergeClause, params *parameters, target, joined *schema.Table) (err error) {
@@ -152,7 +162,7 @@ func unresolved(name []string, rows MergeRows, sides []mergeSide) error {
 			reasons = append(reasons, fmt.Sprintf("in the %s: %v", which, lacks))
 		}
 	}
-	if word := strings.ToLower(name[0]); len(name) == 1 && (word == "default" || namelessCalls[word]) {
+	if len(name) == 1 && isWordOfValues(strings.ToLower(name[0])) {
 		return nil
 	}
 	return bindError(class, "%s", strings.Join(reasons, "; "))

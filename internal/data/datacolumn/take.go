@@ -444,6 +444,27 @@ func relabel(data arrow.ArrayData, to arrow.DataType) arrow.ArrayData {
 	return array.NewData(to, data.Len(), data.Buffers(), children, data.NullN(), data.Offset())
 }
 
+// Widest returns at least the number of bytes of the largest value of a plain array.
+func Widest(a arrow.Array) (bytes int64) {
+	switch a := a.(type) {
+	case *array.Struct:
+		for i := range a.NumField() {
+			bytes += Widest(a.Field(i))
+		}
+	case array.ListLike:
+		for i := range a.Len() {
+			start, end := a.ValueOffsets(i)
+			bytes = max(bytes, end-start)
+		}
+		bytes *= Widest(a.ListValues())
+	case array.BinaryLike:
+		for i := range a.Len() {
+			bytes = max(bytes, int64(a.ValueLen(i)))
+		}
+	}
+	return bytes + 16 // no number is larger, and no offset
+}
+
 // SizeOf returns the approximate number of bytes of an array's values. For a slice of a plain array, these are only the
 // values in the slice.
 func SizeOf(a arrow.Array) int64 {

@@ -42,6 +42,14 @@ func (s *Set) Predicate() predicate.Expr {
 	return predicate.AnyOf(anyGroup...)
 }
 
+// ExactPredicate is like [Set.Predicate], but covers no other rows.
+func (s *Set) ExactPredicate() predicate.Expr {
+	if s.Len() <= 1 || len(s.columns) == 1 {
+		return s.Predicate()
+	}
+	return predicate.EqualToKeys(s.columns, s.sortedIndex())
+}
+
 // groups splits the numbers of the keys by the values of the column that has the fewest.
 func (s *Set) groups() [][]int32 {
 	all := make([]int32, s.Len())

@@ -68,7 +68,7 @@ func checkOneRow(e predicate.Expr) error {
 			if class == aggregateInFilter {
 				class = "UNSUPPORTED_EXPR_FOR_OPERATOR"
 			}
-			return refusal(class, "an update computes one value from each row, so it can't use %s", call)
+			return refusal(class, "a change computes one value from each row, so it can't use %s", call)
 		}
 	}
 	for _, child := range e.Children() {

@@ -11,6 +11,7 @@ import (
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
+	"github.com/deltaskip/deltaskip/internal/table/assign"
 	"github.com/deltaskip/deltaskip/internal/table/clauses"
 )
 
@@ -119,11 +120,20 @@ func (c *MergeCall) updatedBy(
 		return nil, pairs.InSource(err)
 	}
 	defer changed.Release()
-	updated, err := table.Updated(old, changed, c.allocator())
+	isComputed := func(name string) bool {
+		column, err := v.Schema.Lookup(name)
+		return err == nil && assign.IsComputed(column.Field)
+	}
+	given, err := c.withMissing(clause, changed, sources, isComputed)
+	if err != nil {
+		return nil, err
+	}
+	defer given.Release()
+	updated, err := table.Assigned(old, given, c.allocator())
 	if err != nil {
 		return nil, pairs.InSource(err)
 	}
-	if err := c.checkNothingLost(clause, old, updated, sources); err != nil {
+	if err := c.checkNothingLost(clause, old, updated, sources, isComputed); err != nil {
 		updated.Release()
 		return nil, pairs.InSource(err)
 	}
@@ -142,14 +152,19 @@ func (c *MergeCall) unevenColumns(clause *clauses.Clause, sources []int) (arrow.
 }
 
 // checkNothingLost returns an error if * erases a value that its source row lacks.
-func (c *MergeCall) checkNothingLost(clause *clauses.Clause, old, updated arrow.RecordBatch, sources []int) error {
+func (c *MergeCall) checkNothingLost(
+	clause *clauses.Clause, old, updated arrow.RecordBatch, sources []int, isComputed func(column string) bool,
+) error {
 	given, err := c.unevenColumns(clause, sources)
 	if given == nil {
 		return err
 	}
 	defer given.Release()
 	for _, g := range gapsOf(old.Schema(), given) {
-		for row := 0; !g.all && row < len(sources); row++ {
+		if g.all || isComputed(old.ColumnName(g.position)) {
+			continue
+		}
+		for row := range sources {
 			path := g.lost(value{old.Column(g.position), row}, value{updated.Column(g.position), row}, row)
 			if path != "" {
 				return &datafile.RowError{
@@ -177,7 +192,7 @@ func (c *MergeCall) eachInserted(v *View, matches iter.Seq[int64], use func(arro
 			return pairs.InSource(err)
 		}
 		defer values.Release()
-		given, err := c.withMissing(clause, values, sources)
+		given, err := c.withMissing(clause, values, sources, func(string) bool { return true })
 		if err != nil {
 			return err
 		}
@@ -191,9 +206,9 @@ func (c *MergeCall) eachInserted(v *View, matches iter.Seq[int64], use func(arro
 	})
 }
 
-// withMissing returns new rows that lack the values which * didn't find. The caller releases the result.
+// withMissing marks the values that * didn't find, in the columns that may lack them. The caller releases the result.
 func (c *MergeCall) withMissing(
-	clause *clauses.Clause, values arrow.RecordBatch, sources []int,
+	clause *clauses.Clause, values arrow.RecordBatch, sources []int, mayLack func(column string) bool,
 ) (arrow.RecordBatch, error) {
 	given, err := c.unevenColumns(clause, sources)
 	if err != nil {
@@ -206,7 +221,7 @@ func (c *MergeCall) withMissing(
 	defer given.Release()
 	columns := slices.Clone(values.Columns())
 	for i, a := range columns {
-		if at := indexOf(given.Schema(), values.ColumnName(i), 0); at >= 0 {
+		if at := indexOf(given.Schema(), values.ColumnName(i), 0); at >= 0 && mayLack(values.ColumnName(i)) {
 			columns[i] = datacolumn.MarkMissing(a, datacolumn.Missing(given.Column(at)))
 			defer columns[i].Release()
 		}

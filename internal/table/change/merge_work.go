@@ -64,11 +64,12 @@ func (w *mergeWork) plan() plan {
 	}
 	if m.MayBeChanged != nil {
 		p.reads = append(p.reads, conflict.Read{Expr: m.MayBeChanged})
-	} else if w.search != nil {
-		p.findRow = finderOf(w.search)
 	}
 	if m.MayMatch != nil {
 		p.reads = append(p.reads, conflict.Read{Expr: m.MayMatch})
+	}
+	if m.OnlyKeys {
+		p.findRow = finderOf(w.search)
 	}
 	return p
 }
@@ -139,7 +140,7 @@ func (w *mergeWork) candidates(ctx context.Context, v *View, f File) (found []ke
 		if found, fileRows, err = w.search.Live(ctx, f.Add); err != nil {
 			return nil, 0, err
 		}
-		reads = reads[:len(reads)-1]
+		reads = reads[:len(reads)-1] // the search stands for MayMatch, which plan puts last
 	}
 	for _, read := range reads {
 		compiled, err := v.compile(read)

@@ -12,24 +12,33 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// assignments returns what an UPDATE or an INSERT sets. The gate fills in the columns that an INSERT leaves out.
+// assignments returns what an UPDATE or an INSERT sets. The gate fills in the columns that an INSERT leaves out, and
+// those that the table computes.
 func (c *compiler) assignments(written predicate.MergeClause) ([]predicate.Assignment, error) {
 	inserts := written.Rows == predicate.NotMatched
 	if written.Star {
 		return c.star(inserts)
 	}
-	if !inserts {
-		return written.Set, nil
-	}
 	var list []predicate.Assignment
 	for _, a := range written.Set {
-		if len(a.Column.Name) > 1 {
+		if inserts && len(a.Column.Name) > 1 {
 			return nil, fmt.Errorf("an INSERT sets whole columns, and %s is a field: "+
 				"give the column a value such as named_struct('a', 1, 'b', 2)", a.Column)
 		}
-		if !assign.IsDefault(a.Value, c.joined) {
+		column, err := c.target.Lookup(a.Column.Name...)
+		if err != nil { // package assign explains it
 			list = append(list, a)
+			continue
 		}
+		if assign.IsDefault(a.Value, c.joined) && (inserts || assign.IsComputed(column.Field)) {
+			continue
+		}
+		if name, ok := a.Value.(*predicate.Column); ok && c.statement.AddsColumns {
+			if given, err := c.joined.Lookup(name.Name...); err == nil {
+				a.Value = completed(given.Path, given.Type, column.Type, false)
+			}
+		}
+		list = append(list, a)
 	}
 	return list, nil
 }
@@ -43,7 +52,7 @@ func (c *compiler) star(inserts bool) (list []predicate.Assignment, _ error) {
 		case err == nil:
 			value := predicate.Col(c.sourceName, given.Field.Name)
 			if c.statement.AddsColumns {
-				value = completed([]string{c.sourceName, f.Name}, given.Type, f.Type, inserts)
+				value = completed([]string{c.sourceName, f.Name}, given.Type, f.Type, !inserts)
 			}
 			list = append(list, predicate.Assignment{Column: &predicate.Column{Name: []string{f.Name}}, Value: value})
 		case fieldNamed(c.sourceTable.Fields, f.Name) != nil: // there are several
@@ -64,9 +73,9 @@ func fieldNamed(fields []*schema.Field, name string) *schema.Field {
 	return fields[i]
 }
 
-// completed returns the value at a path of the source, with the fields that its struct lacks. These are NULL in a new
-// row, and otherwise keep their values.
-func completed(path []string, from, to schema.Type, inserts bool) predicate.Expr {
+// completed returns the value at a path of the source, with the fields that its struct lacks. These are NULL, unless
+// they keep the values that the target has at the same path.
+func completed(path []string, from, to schema.Type, keeps bool) predicate.Expr {
 	given := predicate.Col(path...)
 	if !lacksFields(from, to) {
 		return given
@@ -76,14 +85,14 @@ func completed(path []string, from, to schema.Type, inserts bool) predicate.Expr
 		inner := append(slices.Clip(path), f.Name)
 		value := predicate.Lit(nil)
 		if own := fieldNamed(from.Nested.Fields, f.Name); own != nil {
-			value = completed(inner, own.Type, f.Type, inserts)
-		} else if !inserts {
+			value = completed(inner, own.Type, f.Type, keeps)
+		} else if keeps {
 			value = predicate.Col(inner[1:]...)
 		}
 		fields.Args = append(fields.Args, predicate.Lit(f.Name), value)
 	}
 	isNull := predicate.Null(given)
-	if !inserts {
+	if keeps {
 		isNull = predicate.AllOf(isNull, predicate.Null(predicate.Col(path[1:]...)))
 	}
 	return &predicate.Case{Whens: []predicate.When{{If: predicate.Negate(isNull), Then: fields}}}

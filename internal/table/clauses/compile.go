@@ -21,9 +21,10 @@ type Merge struct {
 	// Columns are the outermost columns of the target that [Merge.Decide] needs if it is given the keys.
 	Columns []string
 
-	source     arrow.RecordBatch // the used columns, in the stored form
-	sourceName string
-	mem        memory.Allocator
+	source       arrow.RecordBatch // the used columns, in the stored form
+	sourceName   string
+	widestSource int64 // the bytes of a row, at most
+	mem          memory.Allocator
 	join
 }
 
@@ -52,13 +53,14 @@ func Compile(
 			c.Release()
 		}
 	}()
-	if c.sourceTable, err = sourceTable(source.Schema()); err != nil {
-		return nil, err
-	}
+	c.sourceTable = sourceTable(source.Schema())
 	if c.statement, c.joined, err = statement.Resolve(existing, target, c.sourceTable); err != nil {
 		return nil, err
 	}
 	c.sourceName = c.joined.Fields[len(target.Fields)].Name
+	if err := c.checkTypes(source.Schema()); err != nil {
+		return nil, err
+	}
 	on, err := c.splitOn()
 	if err != nil {
 		return nil, fmt.Errorf("ON: %w", err)
@@ -71,6 +73,7 @@ func Compile(
 	if c.source, err = storedSource(source, c.sourceTable, c.usedInSource, mem); err != nil {
 		return nil, err
 	}
+	c.widestSource = widestRow(c.source)
 	candidates, err := c.hashSource(on)
 	if err != nil {
 		return nil, err
@@ -106,7 +109,7 @@ func (c *compiler) addClause(written predicate.MergeClause) (err error) {
 		if _, err := c.checkCondition(written.If); err != nil {
 			return err
 		}
-		if clause.When, err = c.condition(written.IfText, written.If); err != nil {
+		if clause.When, err = c.condition(written.IfText, c.withoutPadding(written.If)); err != nil {
 			return err
 		}
 	}
@@ -122,6 +125,11 @@ func (c *compiler) addClause(written predicate.MergeClause) (err error) {
 	if written.Deletes {
 		clause.Action = Delete
 		return nil
+	}
+	for _, a := range written.Set {
+		if err := predicate.CheckQuotes(a.Value, c.sourceTable); err != nil {
+			return fmt.Errorf("the new value of %s: %w", a.Column, err)
+		}
 	}
 	list, err := c.assignments(written)
 	if err != nil {

@@ -24,6 +24,9 @@ type sqlCondition struct {
 
 // checkCondition binds a condition, and refuses it unless it can be evaluated exactly, and again after a conflict.
 func (c *compiler) checkCondition(e predicate.Expr) (predicate.Expr, error) {
+	if err := predicate.CheckQuotes(e, c.sourceTable); err != nil {
+		return nil, err
+	}
 	bound, err := assign.BindExactly(e, c.joined, c.env)
 	if err == nil && predicate.IsRandom(bound) {
 		return nil, errors.New("a condition must have the same result each time: move the random part into the source")
@@ -70,7 +73,11 @@ func describe(rows cell.Row, i int) string {
 	rows.Index = i
 	values := make([]string, len(rows.Columns))
 	for at, c := range rows.Columns {
-		values[at] = fmt.Sprintf("%s = %.100s", c, rows.Value(c).SQL())
+		text := rows.Value(c).SQL()
+		if c.Type.Kind.Container() {
+			text = rows.Arrays[at].ValueStr(i)
+		}
+		values[at] = fmt.Sprintf("%s = %.100s", c, text)
 	}
 	return strings.Join(values, ", ")
 }

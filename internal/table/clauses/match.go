@@ -1,6 +1,7 @@
 package clauses
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,8 +26,11 @@ type Decision struct {
 	Matches []int64
 }
 
-// pairsAtOnce is how many pairs are compared in one block. Their columns stay in the processor's cache.
-const pairsAtOnce = 1 << 13
+// These limit a block of pairs. Each pair has a copy of its values, and a long value may be in all pairs.
+const (
+	pairsAtOnce = 1 << 13
+	bytesAtOnce = 8 << 20
+)
 
 // Decide finds the clause for each row of a batch. keyOf has the number of each row's key among [Reads].Keys, or
 // [keys.None]. If it is nil, the batch needs the key columns, too. compared is called after each block of pairs.
@@ -117,9 +121,23 @@ func (d *deciding) matchByKeys(rows []int, keyOf []int32) error {
 	return nil
 }
 
+// blockLen returns how many pairs are tested at once.
+func (d *deciding) blockLen() int {
+	bytes := 1 + d.widestSource + widestRow(d.target)
+	return int(max(1, min(pairsAtOnce, bytesAtOnce/bytes)))
+}
+
+func widestRow(batch arrow.RecordBatch) (bytes int64) {
+	for _, a := range batch.Columns() {
+		bytes += datacolumn.Widest(a)
+	}
+	return bytes
+}
+
 // matchPairs tests the pairs that have equal keys, block by block.
 func (d *deciding) matchPairs(ctx context.Context, rows []int, keyOf []int32, compared func(pairs int)) error {
 	var targets, sources []int
+	blockLen := d.blockLen()
 	for i, key := range keyOf {
 		if key == keys.None {
 			continue
@@ -127,7 +145,7 @@ func (d *deciding) matchPairs(ctx context.Context, rows []int, keyOf []int32, co
 		for source := d.first[key]; source != keys.None; source = d.next[source] {
 			targets = append(targets, rows[i])
 			sources = append(sources, int(source))
-			if len(targets) < pairsAtOnce {
+			if len(targets) < blockLen {
 				continue
 			}
 			if err := d.matchBlock(ctx, targets, sources); err != nil {
@@ -184,7 +202,8 @@ func (m *Merge) severalMatches(first, second int32) error {
 		return err
 	}
 	defer datacolumn.Release(read.Arrays)
-	return &params.KeyError{Row: int(second), Key: describe(read, 0), Reason: fmt.Sprintf(
+	key := cmp.Or(describe(read, 0), "(none)")
+	return &params.KeyError{Row: int(second), Key: key, Reason: fmt.Sprintf(
 		"row %d matches the same row of the table: keep one source row for each key, or let ON tell them apart", first)}
 }
 
@@ -200,8 +219,12 @@ func (d *deciding) chooseClauses() error {
 			sources = append(sources, int(source))
 		}
 	}
-	if err := d.choose(d.Matched, matched, sources); err != nil {
-		return err
+	blockLen := d.blockLen()
+	for start := 0; start < len(matched); start += blockLen {
+		end := min(start+blockLen, len(matched))
+		if err := d.choose(d.Matched, matched[start:end], sources[start:end]); err != nil {
+			return err
+		}
 	}
 	return d.choose(d.BySource, unmatched, nil)
 }

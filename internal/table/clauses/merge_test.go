@@ -72,6 +72,58 @@ func TestResults(t *testing.T) {
 			columns: generated, old: `{"id":1,"n":1,"twice":2}`, sql: upsert, ddl: "id:int,n:int,twice:int",
 			changes: `{"id":1,"n":5,"twice":11}`, wantError: "twice",
 		},
+		"a stale generated value": {
+			columns: generated, old: `{"id":1,"n":1,"twice":2}`, sql: upsert, ddl: "id:int,n:int,twice:int",
+			changes: `{"id":1,"n":5,"twice":2}`, wantError: "twice",
+		},
+		"a generated value that one row lacks": {
+			columns: generated, old: `{"id":1,"n":1,"twice":2} {"id":2,"n":1,"twice":2}`, sql: upsert,
+			ddl: "id:int,n:int,twice:int", changes: `{"id":1,"n":5} {"id":2,"n":6,"twice":12}`,
+			want: `{"id":1,"n":5,"twice":10} {"id":2,"n":6,"twice":12}`,
+		},
+		"DEFAULT for a generated column": {
+			columns: generated, old: `{"id":1,"n":1,"twice":2}`, ddl: "id:int", changes: `{"id":1}`,
+			sql: byID + "WHEN MATCHED THEN UPDATE SET n = 4, twice = DEFAULT", want: `{"id":1,"n":4,"twice":8}`,
+		},
+		"a short key of a char column": {
+			columns: columnsOf("id:char(3),n:int"), old: `{"id":"a  ","n":1}`, ddl: "id:string,n:int",
+			changes: `{"id":"a","n":2}`, want: `{"id":"a  ","n":2}`,
+			sql: byID + "WHEN MATCHED AND s.id <> t.id THEN DELETE WHEN MATCHED THEN UPDATE SET n = s.n",
+		},
+		"a column of the source in double quotes": {
+			columns: columnsOf("id:int,k:string"), old: `{"id":1,"k":"U"}`, ddl: "id:int,op:string",
+			changes: `{"id":1,"op":"U"}`, sql: byID + `WHEN MATCHED AND k <> "op" THEN DELETE`, wantError: "ambiguous",
+		},
+		"the same in a value": {
+			columns: columnsOf("id:int,k:string"), ddl: "id:int,op:string",
+			sql: byID + `WHEN MATCHED THEN UPDATE SET k = "op"`, wantError: "ambiguous",
+		},
+		"the name of the source as a text": {
+			columns: columnsOf("id:int,size:string"), old: `{"id":1}`, ddl: "id:int", changes: `{"id":1}`,
+			sql: byID + `WHEN MATCHED THEN UPDATE SET size = "S"`, want: `{"id":1,"size":"S"}`,
+		},
+		"a source that is called default": {
+			columns: columnsOf("id:int"), ddl: "id:int", wantError: "default",
+			sql: "MERGE INTO t USING default ON t.id = default.id AND default IS NOT NULL WHEN MATCHED THEN DELETE",
+		},
+		"NULL in ON": {
+			columns: columnsOf("id:int"), old: `{"id":1}`, ddl: "id:int", changes: `{"id":1}`,
+			sql: byID + "AND NULL WHEN NOT MATCHED THEN INSERT *", want: `{"id":1} {"id":1}`,
+		},
+		"NULLs that are spelled out": {
+			columns: columnsOf("id:int"), old: `{"id":0} {"id":1} {"id":null}`, ddl: "id:int",
+			changes: `{"id":null} {"id":1}`, want: `{"id":0}`,
+			sql: byID + "OR s.id IS NULL AND t.id IS NULL WHEN MATCHED THEN DELETE",
+		},
+		"a named struct that lacks a field": {
+			columns: columnsOf("id:int,p:struct<x:int,y:int>"), old: `{"id":1,"p":{"x":1,"y":1}}`,
+			ddl: "id:int,p:struct<x:int>", changes: `{"id":1,"p":{"x":2}}`, want: `{"id":1,"p":{"x":2,"y":null}}`,
+			sql: "MERGE WITH SCHEMA EVOLUTION INTO t USING s ON t.id = s.id WHEN MATCHED THEN UPDATE SET p = s.p",
+		},
+		"several matches name an array": {
+			columns: columnsOf("id:array<int>"), old: `{"id":[1,2]}`, ddl: "id:array<int>",
+			changes: `{"id":[1,2]} {"id":[1,2]}`, sql: upsert, wantError: "key s.id = [1,2]",
+		},
 		"parameters": {
 			columns: columnsOf("id:int,day:date,s:string"), old: `{"id":1} {"id":2,"day":"2026-01-31"} {"id":3}`,
 			ddl: "id:int", changes: `{"id":1} {"id":2}`,
@@ -136,7 +188,7 @@ func TestRefusalsNeedNoRow(t *testing.T) {
 		"MERGE INTO t USING s ON id = id" + deleting:                                "write t.id or s.id",
 		"MERGE INTO t USING s ON t.id = s.idd" + deleting:                           "in the source",
 		byID + "AND at < '2026-01-01'" + deleting:                                   "time zone",
-		byID + `AND "op" = 'D'` + deleting:                                          "is a text",
+		byID + `AND "op" = 'D'` + deleting:                                          "write `op` for the column",
 		byID + "AND string(t.id) = concat(op, uuid())" + deleting:                   "the same result each time",
 		byID + "AND rand() < 0.5" + deleting:                                        "rand()",
 		byID + "WHEN MATCHED THEN UPDATE SET *":                                     "the source lacks at",
@@ -209,6 +261,21 @@ func TestSourcesMayHaveTheTypesOfAnAppend(t *testing.T) {
 		`{"id":1,"n":"2026-01-31"}`)
 	must(table.Merge(t.Context(), upsert, source))
 	expectRows(t, table.Scan(t.Context(), deltaskip.Query{}), `{"id":1,"s":"a","l":[200]} {"id":2,"s":"b","l":[]}`)
+}
+
+func TestOnlyUsedColumnsNeedATypeOfDelta(t *testing.T) {
+	columns := arrow.NewSchema([]arrow.Field{
+		{Name: "id", Type: arrow.PrimitiveTypes.Int32}, {Name: "took", Type: arrow.FixedWidthTypes.Duration_s},
+	}, nil)
+	source, _, err := array.RecordFromJSON(memory.DefaultAllocator, columns, strings.NewReader(`[{"id":1,"took":2}]`))
+	defer must(source, err).Release()
+	table := newTable(t, columnsOf("id:int"), deltaskip.Definition{})
+	must(table.Merge(t.Context(), upsert, source))
+	_, err = table.Merge(t.Context(), byID+"WHEN MATCHED AND took IS NULL THEN DELETE", source)
+	if !strings.Contains(fmt.Sprint(err), "column took of the source") {
+		t.Errorf("the error is %v", err)
+	}
+	expectRows(t, table.Scan(t.Context(), deltaskip.Query{}), `{"id":1}`)
 }
 
 // Invariant 2, the other way round: files that can't have a row of the statement aren't searched.
@@ -310,8 +377,8 @@ func counters(n int64, id func(int64) int64) []counter {
 	return rows
 }
 
-func tableOf(t *testing.T, rows []counter) *deltaskip.Table {
-	table := must(deltaskip.CreateFor[counter](t.Context(), memstore.New(), deltaskip.Definition{}, inUTC))
+func tableOf[T any](t *testing.T, rows []T) *deltaskip.Table {
+	table := must(deltaskip.CreateFor[T](t.Context(), memstore.New(), deltaskip.Definition{}, inUTC))
 	t.Cleanup(table.Close)
 	must(deltaskip.AppendRows(t.Context(), table, rows))
 	return table

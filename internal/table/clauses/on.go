@@ -43,10 +43,18 @@ func (c *compiler) sidesOf(bound predicate.Expr) sides {
 // splitOn sorts the conjuncts of ON, and compiles all but the equalities.
 func (c *compiler) splitOn() (on onParts, err error) {
 	var rest []predicate.Expr
-	for _, e := range c.withFieldEqualities(predicate.Conjuncts(c.statement.On)) {
+	conjuncts := predicate.Conjuncts(c.statement.On)
+	for i, e := range conjuncts {
+		conjuncts[i] = asNullSafe(e)
+	}
+	for _, e := range c.withFieldEqualities(conjuncts) {
+		e = c.withoutPadding(e)
 		bound, err := c.checkCondition(e)
 		if err != nil {
 			return on, err
+		}
+		if bound.Type().Kind == schema.Void { // it may end up as a filter by itself
+			e = &predicate.Cast{X: e, To: schema.Type{Kind: schema.Boolean}}
 		}
 		c.noteInOn(predicate.ColumnsOf(bound))
 		switch uses := c.sidesOf(bound); {
@@ -72,39 +80,6 @@ func (c *compiler) splitOn() (on onParts, err error) {
 	}
 	c.pairFilter, err = c.condition(text, rest...)
 	return on, err
-}
-
-// withFieldEqualities adds what equalities of structs imply, because only their fields can be hashed. Spark compares
-// structs by position, and takes two NULLs in a field for equal. So (a, b) = (c, d) implies a <=> c AND b <=> d.
-func (c *compiler) withFieldEqualities(conjuncts []predicate.Expr) []predicate.Expr {
-	for i := 0; i < len(conjuncts); i++ {
-		equal, ok := conjuncts[i].(*predicate.Compare)
-		if !ok || equal.Op != predicate.EQ && equal.Op != predicate.NullSafe {
-			continue
-		}
-		left, right := c.fieldsOf(equal.L), c.fieldsOf(equal.R)
-		for at := range min(len(left), len(right)) {
-			conjuncts = append(conjuncts, predicate.EqNullSafe(left[at], right[at]))
-		}
-	}
-	return conjuncts
-}
-
-// fieldsOf returns the fields of a tuple or of a struct column, and nil for any other expression.
-func (c *compiler) fieldsOf(e predicate.Expr) (fields []predicate.Expr) {
-	switch e := e.(type) {
-	case *predicate.Call:
-		if e.Name == "struct" {
-			return e.Args
-		}
-	case *predicate.Column:
-		if column, err := c.joined.Lookup(e.Name...); err == nil && column.Type.Kind == schema.Struct {
-			for _, f := range column.Type.Nested.Fields {
-				fields = append(fields, predicate.Col(append(slices.Clip(column.Path), f.Name)...))
-			}
-		}
-	}
-	return fields
 }
 
 // noteInOn notes the columns of the source among some that ON reads.

@@ -24,6 +24,7 @@ type Reads struct {
 	Keys       *keys.Set
 	KeyColumns []*schema.Column
 	KeyValues  []arrow.Array // of the source rows that may match, as [keys.Convert] returns them
+	OnlyKeys   bool          // the rows with the keys are all that the MERGE reads. MayMatch may then cover some more
 }
 
 // deriveReads makes the predicates. candidates are the rows of the source that may match; nil means all.
@@ -44,13 +45,18 @@ func (c *compiler) deriveReads(on onParts, candidates []int) {
 	if len(c.first) == 0 {
 		return
 	}
+	own := c.timeless(on.ofTarget)
+	c.OnlyKeys = c.Keys != nil && len(own) == 0 && c.MayBeChanged == nil
 	var fromSource predicate.Expr
-	if c.Keys != nil {
+	switch {
+	case c.OnlyKeys:
 		fromSource = c.Keys.Predicate()
-	} else {
+	case c.Keys != nil:
+		fromSource = c.Keys.ExactPredicate()
+	default:
 		fromSource = c.withSourceValues(on.ofBoth, candidates)
 	}
-	c.MayMatch = predicate.AllOf(append(c.timeless(on.ofTarget), fromSource)...)
+	c.MayMatch = predicate.AllOf(append(own, fromSource)...)
 }
 
 // timeless returns the conjuncts of the target in which the time of the statement can take the place of the clock.

@@ -3,6 +3,7 @@ package clauses
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -11,29 +12,67 @@ import (
 	"github.com/deltaskip/deltaskip/action"
 	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/datacolumn"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// sourceTable returns the columns of the source, with the types that SQL sees.
-func sourceTable(s *arrow.Schema) (*schema.Table, error) {
+// sourceTable returns the columns of the source, with the types that SQL sees. A type that Delta lacks is an error only
+// if the statement uses the column.
+func sourceTable(s *arrow.Schema) *schema.Table {
 	table := &schema.Table{}
 	for _, f := range s.Fields() {
-		column := &schema.Field{Name: f.Name, Type: schema.Type{Kind: schema.Void}, Nullable: true}
-		if f.Type.ID() != arrow.NULL {
-			var err error
-			if column.Type, err = schema.TypeFromArrow(withSparksTypes(f.Type)); err != nil {
-				return nil, fmt.Errorf("column %s of the source: %w", schema.QuoteName(f.Name), err)
-			}
-		}
-		table.Fields = append(table.Fields, column)
+		t, _ := typeOf(f)
+		table.Fields = append(table.Fields, &schema.Field{Name: f.Name, Type: t, Nullable: true})
 	}
-	return table, nil
+	return table
+}
+
+func typeOf(f arrow.Field) (schema.Type, error) {
+	if f.Type.ID() == arrow.NULL {
+		return schema.Type{Kind: schema.Void}, nil
+	}
+	t, err := schema.TypeFromArrow(withSparksTypes(f.Type))
+	if err != nil {
+		err = fmt.Errorf("column %s of the source: %w", schema.QuoteName(f.Name), err)
+		return schema.Type{Kind: schema.Unknown}, err
+	}
+	return t, nil
+}
+
+// checkTypes returns an error if the statement names a column of the source whose type Delta lacks.
+func (c *compiler) checkTypes(source *arrow.Schema) error {
+	for _, f := range source.Fields() {
+		if _, err := typeOf(f); err != nil && c.mayUse(f.Name) {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayUse reports whether the statement names a column of the source, or * stands for it.
+func (c *compiler) mayUse(column string) bool {
+	names := func(e predicate.Expr) bool { return e != nil && namesPath(e, c.sourceName, column) }
+	for _, clause := range c.statement.Clauses {
+		inValue := slices.ContainsFunc(clause.Set, func(a predicate.Assignment) bool { return names(a.Value) })
+		if inValue || names(clause.If) || clause.Star && fieldNamed(c.target.Fields, column) != nil {
+			return true
+		}
+	}
+	return names(c.statement.On)
+}
+
+// namesPath reports whether an expression has a name that begins with a path.
+func namesPath(e predicate.Expr, path ...string) bool {
+	if column, ok := e.(*predicate.Column); ok && len(column.Name) >= len(path) {
+		return slices.EqualFunc(column.Name[:len(path)], path, strings.EqualFold)
+	}
+	return slices.ContainsFunc(e.Children(), func(child predicate.Expr) bool { return namesPath(child, path...) })
 }
 
 // withSparksTypes replaces the types that an append accepts and no table has, by types that hold all their values.
 func withSparksTypes(t arrow.DataType) arrow.DataType {
 	switch t := t.(type) {
-	case *arrow.NullType: // within another type. A string can be cast to any other
+	case *arrow.NullType: // within another type. A string can be cast to any that is no container
 		return arrow.BinaryTypes.String
 	case *arrow.Uint8Type:
 		return arrow.PrimitiveTypes.Int16
