@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -48,10 +47,7 @@ type mergedFile struct {
 func newMergeWork(c *MergeCall, x *execution, v *View, growth []action.Action) *mergeWork {
 	w := &mergeWork{MergeCall: c, x: x, growth: growth, files: map[action.Key]mergedFile{}}
 	if m := c.compiled; m.Keys != nil && m.MayMatch != nil {
-		w.search = keys.NewSearch(m.Keys, keys.SearchOptions{
-			TableID: v.Txn.Metadata.ID, Schema: v.Schema, Source: v.Source, Cache: v.table.Cache, Rows: v.rowOptions(),
-			AwaitsOpens: true, ReadsRows: len(m.Matched)+len(m.Columns) > 0,
-		})
+		w.search = v.newSearch(m.Keys, w.o.Files.Allocator, len(m.Matched)+len(m.Columns) > 0)
 	}
 	return w
 }
@@ -189,31 +185,10 @@ func (w *mergeWork) decide(ctx context.Context, v *View, f File, candidates []ke
 		}
 		return nil
 	}
-	leave, err := v.enterLocal(ctx, f.Add)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	o := datafile.ReadOptions{
-		Allocator: w.o.Files.Allocator, Columns: w.compiled.Columns, Among: keys.Positions(candidates), Zone: v.Zone,
-	}
-	for batch, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
-		if err != nil {
-			return err
-		}
-		n := int(batch.NumRows())
-		if n > len(candidates) {
-			return fmt.Errorf("%s has more rows than were found", f.Path)
-		}
-		if err := w.decideBatch(ctx, batch.RecordBatch, candidates[:n], changes); err != nil {
-			return err
-		}
-		candidates = candidates[n:]
-	}
-	if len(candidates) > 0 {
-		return fmt.Errorf("%s lacks %d rows that were found", f.Path, len(candidates))
-	}
-	return nil
+	o := datafile.ReadOptions{Allocator: w.o.Files.Allocator, Columns: w.compiled.Columns}
+	return v.readMatches(ctx, f, candidates, o, func(batch *datafile.Rows, first int) error {
+		return w.decideBatch(ctx, batch.RecordBatch, candidates[first:][:batch.NumRows()], changes)
+	})
 }
 
 // decideBatch is like decide for some candidates, whose columns a batch has.

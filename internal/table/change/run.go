@@ -40,6 +40,7 @@ func Run(ctx context.Context, t Target, w ByPredicate, o Options) (Result, error
 	return x.run(ctx, x.attempt)
 }
 
+// ErrNoPredicate refuses parameters in a call that has no SQL.
 var ErrNoPredicate = errors.New("option Args is only for the predicate of a delete or an update")
 
 // An execution is a change that is being carried out.

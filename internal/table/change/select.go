@@ -2,12 +2,15 @@ package change
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/deltaskip/deltaskip/conflict"
+	"github.com/deltaskip/deltaskip/datafile"
 	"github.com/deltaskip/deltaskip/internal/data/filecache"
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/predicate"
@@ -72,10 +75,49 @@ func (v *View) rowOptions() rows.Options { return rows.Options{Zone: v.Zone, Lim
 func (v *View) searchFor(columns []*schema.Column, values []arrow.Array) *keys.Search {
 	set := keys.NewSet(columns, values[0].Len())
 	set.Add(values)
-	return keys.NewSearch(set, keys.SearchOptions{
+	return v.newSearch(set, nil, false)
+}
+
+// newSearch prepares a search for the keys of a set. mem may be nil. readsRows is as in [keys.SearchOptions].
+func (v *View) newSearch(set *keys.Set, mem memory.Allocator, readsRows bool) *keys.Search {
+	o := keys.SearchOptions{
 		TableID: v.Txn.Metadata.ID, Schema: v.Schema, Source: v.Source, Cache: v.table.Cache, Rows: v.rowOptions(),
-		AwaitsOpens: true,
-	})
+		AwaitsOpens: true, ReadsRows: readsRows,
+	}
+	o.Rows.Allocator = mem
+	return keys.NewSearch(set, o)
+}
+
+// readMatches reads the rows that a search has found in a file. It calls use with each batch, and with the position of
+// the batch's first row among the matches.
+func (v *View) readMatches(
+	ctx context.Context, f File, matches []keys.Match, o datafile.ReadOptions, use func(*datafile.Rows, int) error,
+) error {
+	leave, err := v.enterLocal(ctx, f.Add)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	o.Among = keys.Positions(matches)
+	o.Zone = v.Zone
+	done := 0
+	for batch, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
+		if err != nil {
+			return err
+		}
+		n := int(batch.NumRows())
+		if done+n > len(matches) {
+			return fmt.Errorf("%s has more rows than were found", f.Path)
+		}
+		if err := use(batch, done); err != nil {
+			return err
+		}
+		done += n
+	}
+	if done < len(matches) {
+		return fmt.Errorf("%s lacks %d rows that were found", f.Path, len(matches)-done)
+	}
+	return nil
 }
 
 // eachHit calls found for the rows of a part that match a read, until it returns an error. It returns the number of

@@ -64,7 +64,7 @@ func (u *upsert) find(ctx context.Context, v *View, f File, _ *replacementBuffer
 	}
 	found := oldRows{rows: old}
 	if len(old) > 0 && (u.readsOldRows() || len(u.guarded) > 0) {
-		err = u.readOldRows(ctx, v, f, keys.Positions(matches), &found)
+		err = u.readOldRows(ctx, v, f, matches, &found)
 	} else if len(old) > 0 {
 		err = u.findDeleters(old, nil)
 	}
@@ -94,39 +94,19 @@ func (u *upsert) find(ctx context.Context, v *View, f File, _ *replacementBuffer
 
 // readOldRows reads the ids of old rows, the columns that decide whether the rows stay, and the columns that
 // new rows inherit or must not erase. Then it finds the deleters of the rows.
-func (u *upsert) readOldRows(
-	ctx context.Context, v *View, f File, positions *deletionvector.Vector, found *oldRows,
-) error {
+func (u *upsert) readOldRows(ctx context.Context, v *View, f File, matches []keys.Match, found *oldRows) error {
 	all := v.Files.ArrowSchema()
-	o := datafile.ReadOptions{
-		Allocator: u.mem, Columns: make([]string, len(u.read)), Among: positions,
-		Tracking: v.TracksRows(), Zone: v.Zone,
-	}
+	o := datafile.ReadOptions{Allocator: u.mem, Columns: make([]string, len(u.read)), Tracking: v.TracksRows()}
 	for i, c := range u.read {
 		o.Columns[i] = all.Field(c).Name
 	}
-	leave, err := v.enterLocal(ctx, f.Add)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	old := found.rows // the old rows that are still unread
-	for rows, err := range v.Files.Read(ctx, v.Source, f.Add, o) {
-		if err != nil {
-			return err
-		}
+	return v.readMatches(ctx, f, matches, o, func(rows *datafile.Rows, first int) error {
 		n := int(rows.NumRows())
-		if n > len(old) {
-			return fmt.Errorf("%s has more rows than were found", f.Path)
-		}
 		columns := make([]arrow.Array, all.NumFields())
 		for i, c := range u.read {
 			columns[c] = rows.Column(i)
 		}
 		u.keepInherited(found, columns)
-		if err := u.findDeleters(old[:n], columns); err != nil {
-			return err
-		}
 		for i := 0; o.Tracking && i < n; i++ {
 			id := int64(noID)
 			if rows.IDs != nil && rows.IDs.IsValid(i) {
@@ -134,12 +114,8 @@ func (u *upsert) readOldRows(
 			}
 			found.ids = append(found.ids, id)
 		}
-		old = old[n:]
-	}
-	if len(old) > 0 {
-		return fmt.Errorf("%s lacks %d rows that were found", f.Path, len(old))
-	}
-	return nil
+		return u.findDeleters(found.rows[first:][:n], columns)
+	})
 }
 
 // keepInherited keeps the columns of the next batch of old rows that are needed after the search.

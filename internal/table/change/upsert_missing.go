@@ -104,7 +104,7 @@ func (u *upsert) checkLoss(p *pair, action clauses.Action, t *target, isOwn bool
 			continue
 		}
 		var old value
-		old.array, old.i = t.Locate(p.row, g.at)
+		old.array, old.i = t.locate(p.row, g.at)
 		next := value{g.at.in(u.rows.Column(g.at[0])), int(s.stored)}
 		path := g.lost(old, next, int(s.row))
 		if path == "" {
@@ -129,7 +129,7 @@ func (m *member) deletesFirst(row int32, t *target, old int32) (bool, error) {
 	}
 	actions, err := m.matched.Actions(nil, &clauses.Pairs{
 		Source: assign.Selection{Batch: m.batch, Rows: []int{int(last)}},
-		Locate: func(_ int, path []int) (arrow.Array, int) { return t.Locate(old, path) },
+		Locate: func(_ int, path []int) (arrow.Array, int) { return t.locate(old, path) },
 	})
 	return actions[0] == clauses.Delete, err
 }

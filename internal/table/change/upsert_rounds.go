@@ -41,7 +41,7 @@ func (u *upsert) newTarget(columns []arrow.Array, positionOf func(row int32, pat
 }
 
 // locate returns the value of a column or field in a row.
-func (t *target) Locate(row int32, path fieldPath) (arrow.Array, int) {
+func (t *target) locate(row int32, path fieldPath) (arrow.Array, int) {
 	return path.in(t.columns[path[0]]), t.positionOf(row, path)
 }
 
@@ -50,7 +50,7 @@ func (t *target) Locate(row int32, path fieldPath) (arrow.Array, int) {
 func (u *upsert) inRounds(round []pair, t *target, apply func(*pair, clauses.Action) (bool, error)) (err error) {
 	var run []pair
 	var actions []clauses.Action
-	pairs := &clauses.Pairs{Locate: func(i int, path []int) (arrow.Array, int) { return t.Locate(run[i].row, path) }}
+	pairs := &clauses.Pairs{Locate: func(i int, path []int) (arrow.Array, int) { return t.locate(run[i].row, path) }}
 	for len(round) > 0 {
 		next := round[:0]
 		for ; len(round) > 0; round = round[len(run):] {

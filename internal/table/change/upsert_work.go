@@ -22,7 +22,6 @@ import (
 	"github.com/deltaskip/deltaskip/internal/memory/zeroed"
 	"github.com/deltaskip/deltaskip/internal/run/host"
 	"github.com/deltaskip/deltaskip/internal/table/load"
-	"github.com/deltaskip/deltaskip/rows"
 	"github.com/deltaskip/deltaskip/schema"
 )
 
@@ -123,13 +122,8 @@ func (u *upsert) prepare(requests []*Request) error {
 	if len(u.members) > 1 && u.readsUnfinishedValues() {
 		return ErrAlone
 	}
-	o := keys.SearchOptions{
-		TableID: u.view.Txn.Metadata.ID, Schema: u.view.Schema, Source: u.view.Source, Cache: u.view.table.Cache,
-		Rows: rows.Options{Allocator: u.mem, Zone: u.view.Zone, Limits: u.view.Source.Limits},
-	}
-	o.AwaitsOpens = true
-	o.ReadsRows = len(u.read) > 0 || u.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
-	u.search = keys.NewSearch(u.keys, o)
+	readsRows := len(u.read) > 0 || u.view.Txn.Metadata.Enabled("delta.enableChangeDataFeed")
+	u.search = u.view.newSearch(u.keys, u.mem, readsRows)
 	return nil
 }
 

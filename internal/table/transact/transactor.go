@@ -49,7 +49,7 @@ func NewTransactor(q *Queue, s *live.State) *Transactor {
 // Transact calls f with a transaction on the newest version, and commits all its writes in one version. Later reads of
 // the transaction see the effect of its writes. If another writer changes what was read, Transact calls f again. This
 // holds at any isolation level of the table. If f returns an error, nothing is written. Errors are otherwise those of
-// [Run]. Small transactions write no files of their own, and share versions.
+// [change.Run]. Small transactions write no files of their own, and share versions.
 func (s *Transactor) Transact(ctx context.Context, o Options, f func(*Tx) error) (Result, error) {
 	if len(o.Args) > 0 {
 		return Result{}, change.ErrNoPredicate

@@ -14,7 +14,7 @@ import (
 )
 
 // A Tx is one run of a transaction's function. It keeps its writes in memory, and records the keys and predicates that
-// it reads. If a read or a write needs files, the Tx moves to a [Sandbox], and stays there.
+// it reads. If a read or a write needs files, the Tx moves to a [change.Sandbox], and stays there.
 type Tx struct {
 	t        *transaction
 	snapshot *snapshot        // nil if the run began in a sandbox
