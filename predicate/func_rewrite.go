@@ -59,6 +59,8 @@ func rewrittenFunctions() []Function {
 		{Name: "isnotnull",
 			Rewrite: counted(1, 1, func(a []Expr) (Expr, error) { return &Not{X: &IsNull{X: a[0]}}, nil })},
 
+		// Spark reads a = NOT (b) as a call of this function.
+		{Name: "not", Rewrite: counted(1, 1, func(a []Expr) (Expr, error) { return &Not{X: a[0]}, nil })},
 		{Name: "and", Rewrite: counted(2, 2, func(a []Expr) (Expr, error) { return &And{Args: a}, nil })},
 		{Name: "or", Rewrite: counted(2, 2, func(a []Expr) (Expr, error) { return &Or{Args: a}, nil })},
 		{Name: "in", Rewrite: counted(1, math.MaxInt32, func(a []Expr) (Expr, error) {

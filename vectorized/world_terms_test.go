@@ -178,7 +178,7 @@ var otherNumberTerms = []string{
 	"pmod(a, 2)", "mod(a, 2)", "try_mod(2, a)", "div(a, 2)", "hash(a)", "xxhash64(a)", "typeof(a)",
 	"a & 1", "a | 1", "a ^ 1", "shiftleft(a, 31)", "shiftrightunsigned(a, 1)", "bit_count(a)", "bit_get(a, 0)",
 	"nvl(a, 1)", "nullifzero(a)", "zeroifnull(a)", "decode(a, 1, 'x', 'y')",
-	"equal_null(a, 1)", "isnull(a)", "isnotnull(a)",
+	"equal_null(a, 1)", "isnull(a)", "isnotnull(a)", "(a > 0) = NOT (a > 1)",
 	"boolean(a)", "tinyint(a)", "smallint(a)", "int(a)", "bigint(a)", "float(a)", "double(a)", "decimal(a)",
 	"space(a)", "repeat('x', a)", "elt(a, 'y', 'x')", "chr(a)", "hex(a)", "bin(a)", "from_unixtime(a)",
 	"make_date(2024, a, 1)", "make_timestamp(2024, a, 1, 0, 0, 0)", "make_timestamp_ntz(2024, a, 1, 0, 0, 0)",
