@@ -315,7 +315,7 @@ func (d *ddlParser) angles(depth, n int) ([]Field, error) {
 	return types, nil
 }
 
-// structure consumes "<a: int, b string not null comment '…'>" after the word struct.
+// structure consumes "<a: int, b string not null>" after the word struct.
 func (d *ddlParser) structure(depth int) (Type, error) {
 	if !d.accept('<') {
 		return Type{}, d.fail("a struct's fields are missing")
@@ -347,9 +347,16 @@ func (d *ddlParser) structure(depth int) (Type, error) {
 		if d.accept('>') {
 			return t, nil
 		}
-		if !d.accept(',') {
-			return Type{}, d.fail("an angle bracket is not closed")
+		if d.accept(',') {
+			continue
 		}
+		if word := d.word(); word != "" {
+			return Type{}, d.fail("only NOT NULL may follow the type of %s, but %s does", QuoteName(name), word)
+		}
+		if d.pos < len(d.text) {
+			return Type{}, d.fail("a comma is expected after the type of %s", QuoteName(name))
+		}
+		return Type{}, d.fail("an angle bracket is not closed")
 	}
 }
 

@@ -3,6 +3,7 @@ package base
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -36,9 +37,13 @@ func KeysAndValues(flag string, texts []string) (map[string]string, error) {
 	return all, nil
 }
 
+// columnRule matches what CREATE TABLE allows after the type of a column, to compute its values.
+var columnRule = lazy.Regexp(`(?i)[\w)>]\s+(?:generated|default)\s`)
+
 // ParseColumns reads columns as CREATE TABLE has them.
 func ParseColumns(flag, ddl string) ([]arrow.Field, error) {
-	t, err := schema.ParseType("struct<" + ddl + ">")
+	asType := "struct<" + ddl + ">"
+	t, err := schema.ParseType(asType)
 	var columns []arrow.Field
 	for i := 0; err == nil && i < len(t.Nested.Fields); i++ {
 		var f arrow.Field
@@ -46,34 +51,39 @@ func ParseColumns(flag, ddl string) ([]arrow.Field, error) {
 		columns = append(columns, f)
 	}
 	if err != nil {
-		return nil, InputError{Err: fmt.Errorf("%s: %w: give columns such as 'id bigint, `unit price` decimal(9,2)'",
-			flag, err)}
+		advice := "give columns such as 'id bigint, `unit price` decimal(9,2)'"
+		if columnRule().MatchString(ddl) {
+			advice = "the command can't create identity columns, generated columns or defaults: " +
+				"use Spark, or see docs/features.md"
+		}
+		reason := strings.Replace(err.Error(), strconv.Quote(asType), strconv.Quote(ddl), 1)
+		return nil, InputError{Err: fmt.Errorf("%s: %s: %s", flag, reason, advice)}
 	}
 	// Arrow's types would lose these.
-	if hasType(t, func(t schema.Type) bool { return t.Collation != "" }) {
+	if HasType(t, func(t schema.Type) bool { return t.Collation != "" }) {
 		return nil, Usagef("%s %q: deltaskip can't create a column with a collation: leave out COLLATE, "+
 			"or add the column with Spark", flag, ddl)
 	}
-	if hasType(t, func(t schema.Type) bool { return t.Kind == schema.Interval }) {
+	if HasType(t, func(t schema.Type) bool { return t.Kind == schema.Interval }) {
 		return nil, Usagef("%s %q: deltaskip can't create a column of intervals: use int for months or bigint for "+
 			"microseconds, or add the column with Spark", flag, ddl)
 	}
-	if hasType(t, func(t schema.Type) bool { return t.Kind == schema.Void }) {
+	if HasType(t, func(t schema.Type) bool { return t.Kind == schema.Void }) {
 		return nil, Usagef("%s %q: deltaskip can't create a field of the type void: leave it out", flag, ddl)
 	}
 	return columns, nil
 }
 
-// hasType reports whether a type, or one at any depth in it, matches.
-func hasType(t schema.Type, matches func(schema.Type) bool) bool {
+// HasType reports whether a type, or one at any depth in it, matches.
+func HasType(t schema.Type, matches func(schema.Type) bool) bool {
 	if matches(t) {
 		return true
 	}
 	if t.Nested == nil {
 		return false
 	}
-	return hasType(t.Nested.Key, matches) || hasType(t.Nested.Elem, matches) ||
-		slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return hasType(f.Type, matches) })
+	return HasType(t.Nested.Key, matches) || HasType(t.Nested.Elem, matches) ||
+		slices.ContainsFunc(t.Nested.Fields, func(f *schema.Field) bool { return HasType(f.Type, matches) })
 }
 
 // pathAndRest splits text at the first blank outside back quotes.
