@@ -96,7 +96,9 @@ func (p *parser) merge(m *Merge) (err error) {
 			return err
 		}
 	}
-	p.accept(";")
+	if ended := p.accept(";"); p.tok.is("MERGE") || ended && p.tok.kind != tokenEOF {
+		return p.fail("PARSE_SYNTAX_ERROR", p.tok.start, "only one statement is taken: run each by itself")
+	}
 	if p.tok.kind != tokenEOF {
 		return p.unexpected("WHEN or the end of the statement")
 	}

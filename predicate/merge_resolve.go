@@ -113,12 +113,17 @@ func (s mergeSide) unqualified(name []string) (rest []string, qualified bool) {
 	return name, false
 }
 
-// resolve returns a written name as the joined table has it.
-func (m *Merge) resolve(n writtenName, sides []mergeSide) ([]string, error) {
-	after, _ := slices.BinarySearchFunc(m.scopes, n.start+1, func(s mergeScope, offset int) int {
+// rowsAt returns the rows that the expression at an offset of the text sees.
+func (m *Merge) rowsAt(offset int) MergeRows {
+	after, _ := slices.BinarySearchFunc(m.scopes, offset+1, func(s mergeScope, offset int) int {
 		return cmp.Compare(s.start, offset)
 	})
-	rows := m.scopes[after-1].rows
+	return m.scopes[after-1].rows
+}
+
+// resolve returns a written name as the joined table has it.
+func (m *Merge) resolve(n writtenName, sides []mergeSide) ([]string, error) {
+	rows := m.rowsAt(n.start)
 	var qualified, bare [][]string
 	for _, side := range sides {
 		if side.hiddenFrom == rows {
@@ -164,6 +169,10 @@ func unresolved(name []string, rows MergeRows, sides []mergeSide) error {
 	}
 	if len(name) == 1 && isWordOfValues(strings.ToLower(name[0])) {
 		return nil
+	}
+	if len(name) > 1 {
+		return bindError(class, "%s begins with neither a column nor a table: the target is %s, and the source is %s",
+			&Column{Name: name}, &Column{Name: sides[0].name}, &Column{Name: sides[1].name})
 	}
 	return bindError(class, "%s", strings.Join(reasons, "; "))
 }

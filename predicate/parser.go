@@ -55,7 +55,7 @@ func newParser(sql string, o ParseOptions, params parameters, names *writtenName
 	}
 	for i, r := range sql {
 		if r == utf8.RuneError && !strings.HasPrefix(sql[i:], "\uFFFD") {
-			return nil, p.lexer.fail(i, "the text is not valid UTF-8")
+			return nil, p.lexer.fail(i, "the text is not valid UTF-8: save it in that encoding")
 		}
 	}
 	p.advance()

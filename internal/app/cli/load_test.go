@@ -149,7 +149,7 @@ func TestUpsert(t *testing.T) {
 	s := newSandbox(t, people)
 	s.run("upsert t a.csv", exitUsage, "give --key")
 	s.run("upsert t twice.csv --key id --create", exitError,
-		"twice.csv: row 2, key id = 9: twice.csv: row 1 has", "--order-by")
+		"twice.csv: row 2, key id = 9: row 1 has", "--order-by")
 	s.run("log t", exitError, "not a table")
 	s.run("upsert t a.csv --key id --create --property delta.enableDeletionVectors=true", exitDone, "inserted 3 rows")
 	s.run("upsert t b.jsonl --key id", exitDone, "inserted 1 row, updated 1, deleted 0: version 2",

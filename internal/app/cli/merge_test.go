@@ -59,7 +59,10 @@ func TestMergeOfNoRows(t *testing.T) {
 	s.run("merge t header.csv --sql-file apply.sql --yes", exitDone, "inserted 0 rows", "version 1")
 	s.run("merge t none.json --sql-file apply.sql --yes", exitDone, "inserted 0 rows", "version 1")
 	s.run("merge t none.json"+mirror, exitError, "the input is empty")
-	s.run("merge t header.csv"+mirror, exitDone, "deleted 2")
+	s.run("merge t none.json --sql-file apply.sql --yes --json", exitDone, `"sourceRows":0`)
+	s.answer(strings.NewReader("n\n"), "merge t header.csv"+strings.TrimPrefix(mirror, " --yes"), exitError,
+		"The source has no rows. Insert 0 rows, update 0, and delete 2?")
+	s.run("merge t header.csv"+mirror, exitDone, "the source has no rows", "deleted 2")
 }
 
 func TestMergeRefusals(t *testing.T) {
@@ -70,8 +73,10 @@ func TestMergeRefusals(t *testing.T) {
 	s.run(merge+`WHEN MATCHED THEN INSERT *"`, exitUsage, "expected UPDATE or DELETE")
 	s.run(merge+`WHEN MATCHED THEN UPDATE SET n = s.m"`, exitUsage, "in the source")
 	s.run(merge+`WHEN MATCHED AND hour(now()) > t.n THEN DELETE"`, exitUsage, "add --zone")
-	s.run(merge+`WHEN NOT MATCHED THEN INSERT (id) VALUES (op)"`, exitError, "changes.csv: row 3", "column id")
-	s.run("merge t twice.csv --sql-file apply.sql --yes", exitError, "row 3, key s.id = 1", "row 1 matches the same")
+	s.run(merge+`WHEN NOT MATCHED THEN INSERT (id) VALUES (op)"`, exitError, "changes.csv: line 2, column op")
+	s.run(merge+`WHEN NOT MATCHED THEN INSERT (id) VALUES (trim(op))"`, exitError, "changes.csv: row 3", "column id")
+	s.run("merge t changes.csv twice.csv --sql-file apply.sql --yes", exitError, ": row 1 of changes.csv matches")
+	s.run("merge t twice.csv --sql-file apply.sql --yes", exitError, "twice.csv: row 3, key s.id = 1L: row 1 matches")
 	s.run("merge t changes.csv --sql-file apply.sql --yes --limit MaxUpsertBytes=100", exitError, "MaxUpsertBytes")
 	s.run("merge none changes.csv --sql-file apply.sql --yes", exitError, "none")
 	s.has("id,n 1,10 2,20")

@@ -33,6 +33,7 @@ type column struct {
 	arrow.Field        // its type is Null while there is none
 	guess       *guess // nil unless it has values in CSV or in the names of folders, and is not known
 	inJSON      bool   // JSON lines have it
+	isText      bool   // CSV, JSON lines or the names of folders have it
 
 	given arrow.DataType // the type as the sources have it, which may have Null below it
 }
@@ -95,6 +96,7 @@ func completed(t, other arrow.DataType) arrow.DataType {
 // addText returns the column for values that are text. It has a guess unless its type was known beforehand.
 func (c *columns) addText(name string) *column {
 	found := c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true})
+	found.isText = true
 	if _, known := c.known.find(name); !known && found.guess == nil {
 		found.guess = &guess{}
 	}

@@ -97,7 +97,7 @@ func (d *csvDecoder) newBuilder(known names) (b *csvBuilder, err error) {
 	b.nulls = make([]bool, len(fields))
 	o := rowbuild.Options{
 		Zone: d.o.Zone, MaxLineBytes: d.o.MaxLineBytes, CheckZeros: d.o.checkZeros, Unchecked: d.o.Unchecked,
-		IgnoreUnknown: d.o.IgnoreExtra,
+		IgnoreUnknown: d.o.IgnoreExtra, LiteralsAsText: d.o.LiteralsAsText,
 	}
 	if b.Writer, err = rowbuild.NewWriter(arrow.NewSchema(fields, nil), o); err != nil {
 		return nil, err

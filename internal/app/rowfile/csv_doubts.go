@@ -153,7 +153,7 @@ func (g *guess) recount(from, to kind) {
 // offsetAdvice is for a column whose values may be instants or time slots.
 func offsetAdvice(name string) string {
 	return "that may be a time slot: if its end is the offset of a time zone, add " +
-		schemaFlag(schema.QuoteName(name)+" timestamp")
+		SchemaFlag(schema.QuoteName(name)+" timestamp")
 }
 
 // doubtNote says why a column with values of the kind dateOrCode is text.
@@ -164,5 +164,5 @@ func (g *guess) doubtNote(name string) string {
 		other, typeName = "a time slot", "timestamp"
 	}
 	return fmt.Sprintf("Column %s is a string, because %s, which may be %s. If it is a %s, use %s.",
-		name, e, other, typeName, schemaFlag(schema.QuoteName(name)+" "+typeName))
+		name, e, other, typeName, SchemaFlag(schema.QuoteName(name)+" "+typeName))
 }

@@ -191,7 +191,7 @@ func (d *csvDecoder) checkTitle(before *splitter, known names, matches int) erro
 		return fmt.Errorf(title, d.line, line, line-1)
 	}
 	if line := d.betterHeader(before, known, matches, 0); line > 0 && len(d.header) == 1 {
-		only := schemaFlag(schema.QuoteName(d.header[0]) + " string")
+		only := SchemaFlag(schema.QuoteName(d.header[0]) + " string")
 		return fmt.Errorf(title+", or %s if there is only that column", d.line, line, line-1, only)
 	}
 	return nil

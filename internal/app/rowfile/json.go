@@ -101,6 +101,7 @@ func (o *Options) newJSONBuilder(
 		return nil, err
 	}
 	rows := b.Rows()
+	rows.Options.LiteralsAsText = o.LiteralsAsText
 	for _, c := range rows.Root.Children {
 		c.IsFlag = o.isFlag(c.Field)
 		if hasFolder(folders, c.Field.Name) {
@@ -237,7 +238,9 @@ func (d *jsonDecoder) describe(c *columns) error {
 		return cmp.Or(sizes.err, d.explain(err))
 	}
 	for _, name := range keys {
-		c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true}).inJSON = true
+		found := c.add(arrow.Field{Name: name, Type: arrow.Null, Nullable: true})
+		found.inJSON = true
+		found.isText = true
 	}
 	return nil
 }
@@ -250,7 +253,7 @@ func adviseVariant(err error, known names) {
 	}
 	column := sqltext.SplitNames(bad.Column)[0][0]
 	if _, isKnown := known.find(column); !isKnown {
-		bad.Reason += ": to store any JSON value, give " + schemaFlag(schema.QuoteName(column)+" variant")
+		bad.Reason += ": to store any JSON value, give " + SchemaFlag(schema.QuoteName(column)+" variant")
 	}
 }
 

@@ -26,6 +26,8 @@ type Options struct {
 	IgnoreExtra bool
 	// Unchecked leaves NOT NULL and the lengths of strings to the table, because some rows may never be written.
 	Unchecked bool
+	// LiteralsAsText lets a string that isn't inferred take a number or a boolean of JSON, as it is written.
+	LiteralsAsText bool
 	// Deleted names the column that is true in rows that delete their key. In all formats, it takes the booleans of
 	// CSV, such as 1 and yes.
 	Deleted  string
@@ -64,6 +66,9 @@ type Reader struct {
 
 	unclear   error // see Unclear
 	unrelated error // see Unrelated
+
+	found   map[string]*column // the result of Columns, by name
+	hasJSON bool
 }
 
 // NewReader returns a reader of sources. It opens them only while it reads them.
@@ -138,6 +143,7 @@ func (r *Reader) Columns(ctx context.Context, known *arrow.Schema) (*arrow.Schem
 		}
 	}
 	r.unclear = unclear
+	r.keepOrigins(c)
 	return s, nil
 }
 
@@ -195,13 +201,30 @@ func (r *Reader) Before() int64 { return r.Count() - r.last }
 // Place says where a row of the last stream came from, such as "a.csv: row 7". The stream's rows count from 0, and
 // those of a source from 1.
 func (r *Reader) Place(row int64) string {
+	if in, number := r.locate(row); in != nil {
+		return fmt.Sprintf("%s: row %d", in.Name, number)
+	}
+	return "the input"
+}
+
+// PlaceAfter is like Place, within a sentence about another row: "row 7", or "row 7 of b.csv" in another source.
+func (r *Reader) PlaceAfter(row, other int64) string {
+	in, number := r.locate(row)
+	if first, _ := r.locate(other); in != nil && in != first {
+		return fmt.Sprintf("row %d of %s", number, in.Name)
+	}
+	return fmt.Sprintf("row %d", number)
+}
+
+// locate returns the source of a row of the last stream, or nil, and the row's number in it.
+func (r *Reader) locate(row int64) (_ *input, number int64) {
 	for _, in := range r.inputs {
 		if row < in.rows {
-			return fmt.Sprintf("%s: row %d", in.Name, row+1)
+			return in, row + 1
 		}
 		row -= in.rows
 	}
-	return "the input"
+	return nil, row + 1
 }
 
 // names finds the fields of a schema by name.

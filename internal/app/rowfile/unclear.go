@@ -49,10 +49,10 @@ func (all unclearTypes) Error() string {
 	if len(types) > maxListed {
 		types = append(types[:maxListed], "…")
 	}
-	return fmt.Sprintf("%s; or give the type, such as %s", strings.Join(reasons, "; "), schemaFlag(types...))
+	return fmt.Sprintf("%s; or give the type, such as %s", strings.Join(reasons, "; "), SchemaFlag(types...))
 }
 
-// schemaFlag returns the flag that declares some columns, quoted for a shell.
-func schemaFlag(columns ...string) string {
+// SchemaFlag returns the flag that declares some columns, quoted for a shell.
+func SchemaFlag(columns ...string) string {
 	return "--schema " + shellword.Quote(strings.Join(columns, ", "))
 }

@@ -21,5 +21,5 @@ func (o *Options) checkZeros(column arrow.Field) error {
 		return err
 	}
 	declaration := schema.QuoteName(column.Name) + " " + fields[0].Type.String()
-	return fmt.Errorf("codes need a string column; if it is a number, add %s", schemaFlag(declaration))
+	return fmt.Errorf("codes need a string column; if it is a number, add %s", SchemaFlag(declaration))
 }

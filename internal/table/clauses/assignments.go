@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"github.com/deltaskip/deltaskip/internal/table/assign"
+	"github.com/deltaskip/deltaskip/internal/value/edits"
 	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/schema"
 )
@@ -58,11 +59,23 @@ func (c *compiler) star(inserts bool) (list []predicate.Assignment, _ error) {
 		case fieldNamed(c.sourceTable.Fields, f.Name) != nil: // there are several
 			return nil, err
 		case !c.statement.AddsColumns && !assign.IsComputed(f):
-			return nil, fmt.Errorf("* stands for all columns of the table, and the source lacks %s: add it, name the "+
-				"columns instead of *, or write MERGE WITH SCHEMA EVOLUTION", schema.QuoteName(f.Name))
+			return nil, fmt.Errorf("* stands for all columns of the table, and the source lacks %s: %s",
+				schema.QuoteName(f.Name), c.lackAdvice(f.Name))
 		}
 	}
 	return list, nil
+}
+
+// lackAdvice returns the remedy for a column that * needs. SCHEMA EVOLUTION would add a misspelled one to the table.
+func (c *compiler) lackAdvice(name string) string {
+	wanted := []rune(strings.ToLower(name))
+	for _, f := range c.sourceTable.Fields {
+		isNear := edits.Distance(wanted, []rune(strings.ToLower(f.Name))) <= (len(wanted)+1)/3
+		if isNear && fieldNamed(c.target.Fields, f.Name) == nil {
+			return "if " + schema.QuoteName(f.Name) + " is meant, rename it; otherwise add it, or name the columns"
+		}
+	}
+	return "add it, name the columns instead of *, or write MERGE WITH SCHEMA EVOLUTION"
 }
 
 func fieldNamed(fields []*schema.Field, name string) *schema.Field {

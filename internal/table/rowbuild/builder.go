@@ -23,6 +23,10 @@ type Options struct {
 	TruncateTimes      bool
 	MaxLineBytes       int
 	MaxColumns         int
+
+	// LiteralsAsText lets a string that isn't inferred take a number or a boolean of JSON, as it is written. Only the
+	// command has it.
+	LiteralsAsText bool
 }
 
 // A Builder collects rows. It appends JSON values to columns in one pass, and allocates nothing for most of them.

@@ -138,6 +138,8 @@ func (p *Builder) anyValue(c *Column, s []byte, i int) (int, *Fault) {
 		return end, c.mismatch("an object")
 	case first == '[':
 		return end, c.mismatch("an array")
+	case kind == schema.String && p.Options.LiteralsAsText && !c.inferred:
+		return end, p.text(c, text)
 	case first == 't' || first == 'f':
 		if kind != schema.Boolean {
 			return end, c.mismatch(string(text))

@@ -19,12 +19,12 @@ import (
 	"github.com/deltaskip/deltaskip/internal/parquet/leaf"
 )
 
-// inputHelp is the part of their help that is about the input.
+// inputHelp is the part of their help that is about the input. Its gap says which values are rejected.
 const inputHelp = `
 
 Each FILE has Parquet, Arrow, CSV, JSON lines or a JSON array of objects, perhaps compressed by gzip
 or zstd. Without a FILE, or for -, the rows come from standard input. Columns are found by name. If
-a value doesn't fit its column exactly, or the input is cut off, nothing is committed.
+%s, or the input is cut off, nothing is committed.
 
 A FILE may be a directory of Parquet files, or of the files that --format names. Subdirectories
 such as site=oslo give a column to the rows below them. Such directories in the path of a FILE fill

@@ -30,6 +30,7 @@ type loadFlags struct {
 	base.Writing
 	rowInput
 	mayCreate          bool // the command has --create
+	readsSource        bool // the input is the source of a statement, so its types may differ from the table's
 	create, addColumns bool
 	schema             []string
 	userMetadata       string
@@ -39,12 +40,18 @@ type loadFlags struct {
 
 // addInputTo adds the flags that say nothing about the table's columns.
 func (f *loadFlags) addInputTo(cmd *cobra.Command) {
-	cmd.Long += inputHelp
+	rejected := "a value doesn't fit its column exactly"
+	types := "types of new `COLUMNS`"
+	if f.readsSource {
+		rejected = "text doesn't fit the type that it is read as"
+		types = "types by which to read `COLUMNS` of CSV and JSON"
+	}
+	cmd.Long += fmt.Sprintf(inputHelp, rejected)
 	cmd.Args = tableAndFiles
 	f.rowInput.addTo(cmd)
 	addUserMetadata(cmd, &f.userMetadata)
 	cmd.Flags().StringArrayVar(&f.schema, "schema", nil,
-		"types of new `COLUMNS`, such as 'zip string, price decimal(9,2)'; the values decide the others. "+
+		types+", such as 'zip string, price decimal(9,2)'; the values decide the others. "+
 			"Only a column of numbers that is named here takes text such as 007. May be repeated")
 }
 
@@ -215,6 +222,9 @@ func (l *load) open(ctx context.Context) (err error) {
 			return l.table.Explain(err)
 		}
 	}
+	if l.readsSource {
+		return nil
+	}
 	return l.agrees(merged(l.declared, l.columns.Fields()))
 }
 
@@ -287,17 +297,25 @@ func (l *load) rows(ctx context.Context, what string) rowfile.Stream {
 	}
 }
 
-// lacking returns the columns of the table that s lacks, except those whose values the table computes.
+// lacking returns the names of the lackingColumns.
 func (l *load) lacking(s *arrow.Schema) (names []string) {
+	for _, f := range l.lackingColumns(s) {
+		names = append(names, schema.QuoteName(f.Name))
+	}
+	return names
+}
+
+// lackingColumns returns the columns of the table that s lacks, except those whose values the table computes.
+func (l *load) lackingColumns(s *arrow.Schema) (columns []arrow.Field) {
 	have := s.Fields()
 	for _, f := range l.tableColumns() {
 		computed := f.Metadata.FindKey("delta.generationExpression") >= 0 ||
 			f.Metadata.FindKey("delta.identity.start") >= 0
 		if !computed && !base.HasColumn(have, f.Name) {
-			names = append(names, schema.QuoteName(f.Name))
+			columns = append(columns, f)
 		}
 	}
-	return names
+	return columns
 }
 
 // A sourceError is an error of reading the input. It names the file.
@@ -314,7 +332,7 @@ func (l *load) explain(err error, first int64) error {
 		reason := withFlags.Replace(bad.Reason)
 		if m := otherRow().FindStringSubmatch(reason); m != nil {
 			row, _ := strconv.ParseInt(m[1], 10, 64) // the library has printed it
-			reason = l.input.Place(row) + reason[len(m[0]):]
+			reason = l.input.PlaceAfter(row, int64(bad.Row)) + reason[len(m[0]):]
 		}
 		return fmt.Errorf("%s, key %s: %s", l.input.Place(int64(bad.Row)), bad.Key, reason)
 	}
@@ -363,6 +381,9 @@ type loadJSON struct {
 	RowsInserted int64    `json:"rowsInserted"`
 	RowsUpdated  int64    `json:"rowsUpdated"`
 	RowsDeleted  int64    `json:"rowsDeleted"`
+	// These are only set by merge. AddedColumns have their types, and a struct has only its new fields.
+	SourceRows   *int64   `json:"sourceRows,omitempty"`
+	AddedColumns []string `json:"addedColumns,omitempty"`
 	// Work is nil in a dry run, and if the command has found nothing to do beforehand.
 	Work *base.ChangeJSON `json:"work,omitempty"`
 	base.UndoJSON
@@ -411,6 +432,12 @@ func (l *load) print() error {
 		if out.Created {
 			columns := strings.Join(out.Columns, ", ")
 			base.Wrap(w, 0, 2, verb("created", "create")+" the table, with the columns "+columns)
+		}
+		if out.SourceRows != nil && *out.SourceRows == 0 {
+			w.WriteString("the source has no rows\n")
+		}
+		if len(out.AddedColumns) > 0 {
+			base.Wrap(w, 0, 2, verb("added", "add")+" to the table's columns: "+strings.Join(out.AddedColumns, ", "))
 		}
 		switch l.Command {
 		case "append":
