@@ -100,13 +100,6 @@ func flush(code string) string {
 // TestShellSnippetsRun runs every block of shell commands in the root of the repository, with deltaskip in the path. A
 // folder of the test's own takes the place of /tmp.
 func TestShellSnippetsRun(t *testing.T) {
-	shell, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip("needs bash")
-	}
-	// As on most machines.
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TMPDIR=") })
-	bin := buildCommand(t)
 	n := 0
 	for _, s := range snippets(t) {
 		if s.language != "sh" || s.comment == "main job" || s.comment == "tests" {
@@ -116,22 +109,51 @@ func TestShellSnippetsRun(t *testing.T) {
 		t.Run(fmt.Sprintf("%s line %d", s.file, s.line), func(t *testing.T) {
 			want := 0
 			if code, ok := strings.CutPrefix(s.comment, "exit "); ok {
+				var err error
 				if want, err = strconv.Atoi(code); err != nil {
 					t.Fatal(err)
 				}
 			}
-			script := strings.ReplaceAll(s.code, "/tmp/", `"$SCRATCH"/`)
-			cmd := exec.Command(shell, "-euo", "pipefail", "-c", script)
-			cmd.Dir = root
-			cmd.Env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "NO_COLOR=1", "SCRATCH="+t.TempDir())
-			out, err := cmd.CombinedOutput()
-			if code := cmd.ProcessState.ExitCode(); code != want {
-				t.Errorf("exit %d, want %d, %v:\n%s", code, want, err, out)
-			}
+			runShell(t, s.code, want)
 		})
 	}
 	if n == 0 {
 		t.Error("no shell commands found")
+	}
+}
+
+// runShell runs the commands of a snippet, checks their exit code, and returns their output.
+func runShell(t *testing.T, commands string, want int) string {
+	t.Helper()
+	shell, err := exec.LookPath("bash")
+	if err != nil {
+		t.Skip("needs bash")
+	}
+	// As on most machines.
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TMPDIR=") })
+	script := strings.ReplaceAll(commands, "/tmp/", `"$SCRATCH"/`)
+	cmd := exec.Command(shell, "-euo", "pipefail", "-c", script)
+	cmd.Dir = root
+	cmd.Env = append(env, "PATH="+buildCommand(t)+":"+os.Getenv("PATH"), "NO_COLOR=1", "SCRATCH="+t.TempDir())
+	out, err := cmd.CombinedOutput()
+	if code := cmd.ProcessState.ExitCode(); code != want {
+		t.Errorf("exit %d, want %d, %v:\n%s", code, want, err, out)
+	}
+	return string(out)
+}
+
+// TestHistoryRecipe: the command gets the rows that the guide shows for Go.
+func TestHistoryRecipe(t *testing.T) {
+	all := snippets(t)
+	i := slices.IndexFunc(all, func(s snippet) bool { return strings.Contains(s.code, "s.closes") })
+	if i < 0 {
+		t.Fatal("the guide lacks the recipe")
+	}
+	_, rows, _ := strings.Cut(runShell(t, all[i].code, 0), "id,city,since,live\n")
+	got := slices.Sorted(strings.FieldsSeq(rows))
+	want := []string{"1,Bern,2027,true", "1,Oslo,2020,false", "2,Rome,2020,true", "3,Graz,2027,true"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the table has %v, want %v", got, want)
 	}
 }
 
