@@ -76,6 +76,7 @@ func TestMergeRefusesToRespellText(t *testing.T) {
 		update + "owner = greatest(s.code, 0)",
 		update + "owner = s.code, balance = s.code",
 		update + "balance = length(s.code)",
+		update + "owner = transform(array('x'), x -> concat(s.code, x))[0]",
 		onID + "WHEN MATCHED AND s.code LIKE '1._' THEN DELETE",
 	} {
 		s.merge("odd.csv", sql, exitError, "odd.csv: row 3", `"1.10" would become "1.1"`, "code string")

@@ -54,7 +54,7 @@ func (j *joinedStatement) usedAsText() (columns []*schema.Column) {
 			find(e.X, asText || makesText(e.X.Type(), e.To))
 		default:
 			for _, operand := range e.Children() {
-				find(operand, asText && mayReturn(e, operand))
+				find(operand, asText && mayReturn(e, operand) || hasLambda(e))
 			}
 		}
 	}
@@ -77,6 +77,13 @@ func (j *joinedStatement) usedAsText() (columns []*schema.Column) {
 func makesText(from, to schema.Type) bool {
 	isString := func(t schema.Type) bool { return t.Kind == schema.String }
 	return from.String() != to.String() && base.HasType(to, isString)
+}
+
+// hasLambda reports whether a bound expression has a lambda. Its operands are then the array and the columns of the
+// body, whose conversions are hidden.
+func hasLambda(e predicate.Expr) bool {
+	call, ok := e.(*predicate.Call)
+	return ok && slices.Contains([]string{"exists", "forall", "filter", "transform"}, call.Name)
 }
 
 // mayReturn reports whether the result of a bound expression may be, or contain, the value of an operand.
@@ -130,7 +137,7 @@ func (m *merging) checkSpelling(ctx context.Context, column *schema.Column) erro
 			if written != converted {
 				place := m.input.Place(m.input.Before() + int64(i))
 				remedy := rowfile.SchemaFlag(declarations(fields[position])...)
-				return fmt.Errorf("%s: the statement uses %s as text, but it is read as %s, "+
+				return fmt.Errorf("%s: the statement may use %s as text, but it is read as %s, "+
 					"so %.60q would become %.60q: give its type, such as %s",
 					place, predicate.Col(path...), column.Type, written, converted, remedy)
 			}
