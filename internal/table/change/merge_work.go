@@ -47,7 +47,7 @@ type mergedFile struct {
 func newMergeWork(c *MergeCall, x *execution, v *View, growth []action.Action) *mergeWork {
 	w := &mergeWork{MergeCall: c, x: x, growth: growth, files: map[action.Key]mergedFile{}}
 	if m := c.compiled; m.Keys != nil && m.MayMatch != nil {
-		w.search = v.newSearch(m.Keys, w.o.Files.Allocator, len(m.Matched)+len(m.Columns) > 0)
+		w.search = v.newSearch(m.Keys, w.allocator(), len(m.Matched)+len(m.Columns) > 0)
 	}
 	return w
 }
