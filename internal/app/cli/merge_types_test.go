@@ -111,6 +111,31 @@ func TestMergeReadsAColumnAsItsTarget(t *testing.T) {
 	s.run("read t --format csv", exitDone, "1,007,1.01")
 }
 
+func TestMergeAddsToADecimalExactly(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"large.csv": "id,n\n1,12345678901234567.89\n",
+		"cent.csv":  "id,plus,minus\n1,0.03,0.01\n",
+		"tiny.csv":  "id,plus,minus\n1,0.001,0\n",
+	})
+	s.run("append t large.csv --create --schema 'n decimal(20,2)'", exitDone)
+	const add = onID + "WHEN MATCHED THEN UPDATE SET n = coalesce(t.n, 0) + s.plus - s.minus"
+	s.merge("cent.csv", add, exitDone)
+	s.merge("tiny.csv", add, exitError, "0.001")
+	s.has("id,n 1,12345678901234567.91")
+}
+
+func TestMergeRoundsNothingForANamesake(t *testing.T) {
+	s := newSandbox(t, map[string]string{
+		"rows.csv":  "id,f,d\n9007199254740992,0,0\n9007199254740993,0,0\n",
+		"key.csv":   "d\n9007199254740992\n",
+		"tenth.csv": "id,f\n9007199254740993,0.1\n",
+	})
+	s.run("append t rows.csv --create --schema 'f float, d double'", exitDone)
+	s.merge("key.csv", "MERGE INTO t USING s ON t.id = s.d WHEN MATCHED THEN DELETE", exitDone)
+	s.merge("tenth.csv", onID+"WHEN MATCHED THEN UPDATE SET d = s.f", exitDone)
+	s.has("id,f,d 9007199254740993,0.0,0.1")
+}
+
 func TestMergeKeepsTheTypesOfParquet(t *testing.T) {
 	s := withAccount(t, map[string]string{"in.csv": "key,x\n1,2.0\n"})
 	s.run("append u in.csv --create", exitDone)

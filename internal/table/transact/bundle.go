@@ -30,8 +30,8 @@ const (
 //	reruns    the fast ones among the others run again, one after the other, on the writes of the members so far
 //	write     the net effect of all members, and commit it with all their reads    (package change)
 //
-// These steps are [bundle.attempt]. If the commit loses, [change.CommitEffects] repeats them, and
-// makes a claim by the second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
+// These steps are [bundle.attempt]. If the commit loses, [change.CommitEffects] repeats them, and makes a claim by the
+// second loss. If the bundle keeps losing, it goes on without the cause (bundle_lost.go).
 type bundle struct {
 	*Transactor
 	calls  []*call

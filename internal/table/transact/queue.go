@@ -94,7 +94,7 @@ func (q *Queue) Close() {
 // same key, the later one replaces the row of the other. So a key that is new to the table is inserted once.
 //
 // Table.Upsert enters here. The call waits in submit, and another goroutine goes on with commit and upsertCalls. A call
-// that can't share a version runs upsertAlone in its own goroutine.
+// that can't share a version runs [change.Request.InFiles] in its own goroutine.
 func (q *Queue) Upsert(ctx context.Context, o UpsertOptions, batch arrow.RecordBatch) (Result, error) {
 	r, err := change.NewUpsert(o, batch)
 	if err != nil {

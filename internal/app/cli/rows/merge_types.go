@@ -96,9 +96,12 @@ func (m *merging) impliedTypes() (implied []arrow.Field) {
 		f.uses[strings.ToLower(name)] = &uses{}
 	}
 	f.findAll()
+	hasStar := slices.ContainsFunc(j.Clauses, func(c predicate.MergeClause) bool { return c.Star })
 	for _, name := range names {
 		u := f.uses[strings.ToLower(name)]
-		if own, ok := fieldAt(f.target, []string{name}); ok {
+		// A mere namesake must not round the values that are meant for another column.
+		own, ok := fieldAt(f.target, []string{name})
+		if ok && (hasStar || len(u.partners) == 0 || !arrow.IsFloating(own.Type.ID())) {
 			u.partners = append(u.partners, own)
 		}
 		if like, ok := u.decide(); ok {
@@ -137,6 +140,8 @@ func fieldAt(fields []arrow.Field, path []string) (arrow.Field, bool) {
 // uses are what a statement does with one column of its source.
 type uses struct {
 	partners []arrow.Field // the table's columns that it is assigned to or equated with; a boolean for a condition
+	// addends are the table's decimal columns that it is added to or subtracted from. A double would round them.
+	addends []arrow.Field
 	// SQL converts a string that meets a number, so with a guessed type '007' would equal 7.
 	meetsStringColumn bool
 	meetsString       bool // such as a constant
@@ -147,12 +152,18 @@ func (u *uses) decide() (arrow.Field, bool) {
 	switch {
 	case u.meetsStringColumn, u.meetsString && len(u.partners) == 0:
 		return arrow.Field{Type: arrow.BinaryTypes.String}, true
-	case len(u.partners) == 0:
-		return arrow.Field{}, false
+	case len(u.partners) > 0:
+		return alike(u.partners)
+	case len(u.addends) > 0:
+		return alike(u.addends)
 	}
-	first := u.partners[0]
-	differs := func(f arrow.Field) bool { return !arrow.TypeEqual(f.Type, first.Type) }
-	return first, !slices.ContainsFunc(u.partners, differs)
+	return arrow.Field{}, false
+}
+
+// alike returns the first of some columns, and whether all have its type.
+func alike(columns []arrow.Field) (arrow.Field, bool) {
+	differs := func(f arrow.Field) bool { return !arrow.TypeEqual(f.Type, columns[0].Type) }
+	return columns[0], !slices.ContainsFunc(columns, differs)
 }
 
 // A useFinder collects the uses from the expressions as they were parsed. All columns of the source are void.
@@ -188,6 +199,8 @@ func (f *useFinder) find(e predicate.Expr) {
 		f.meet(true, e.Children()...)
 	case *predicate.Compare:
 		f.meet(e.Op == predicate.EQ || e.Op == predicate.NE || e.Op == predicate.NullSafe, e.L, e.R)
+	case *predicate.Arith:
+		f.areSummed(terms(e))
 	}
 	if values := alternatives(e); len(values) > 1 {
 		f.meet(true, values...)
@@ -205,6 +218,33 @@ func (f *useFinder) addPartner(column arrow.Field, list ...predicate.Expr) {
 	for _, u := range f.usesOf(list) {
 		u.partners = append(u.partners, column)
 	}
+}
+
+// areSummed notes the table's decimal columns among the terms of a sum.
+func (f *useFinder) areSummed(list []predicate.Expr) {
+	for _, e := range list {
+		c, ok := e.(*predicate.Column)
+		if !ok {
+			continue
+		}
+		if column, ok := fieldAt(f.target, c.Name); ok && arrow.IsDecimal(column.Type.ID()) {
+			for _, u := range f.usesOf(list) {
+				u.addends = append(u.addends, column)
+			}
+		}
+	}
+}
+
+// terms returns the alternatives of some expressions, with the operands in place of each sum and difference.
+func terms(list ...predicate.Expr) (values []predicate.Expr) {
+	for _, e := range alternatives(list...) {
+		if a, ok := e.(*predicate.Arith); ok && (a.Op == predicate.Add || a.Op == predicate.Sub) {
+			values = append(values, terms(a.Children()...)...)
+		} else {
+			values = append(values, e)
+		}
+	}
+	return values
 }
 
 // meet notes that some expressions get a common type. asEquals is false if they are only ordered: 2.5 may be compared
