@@ -50,6 +50,15 @@ func (r *requirement) check(found int64) error {
 	return nil
 }
 
+// purposeOf returns the purpose of a transaction that isn't a reservation. A compaction may start by itself, so it is
+// never the change that a version is required for.
+func purposeOf(txn *conflict.Transaction) purpose {
+	if txn.CommitInfo != nil && txn.CommitInfo.Operation() == "OPTIMIZE" {
+		return prepares
+	}
+	return changes
+}
+
 // commitRequired makes a commit keep the promise of [State.RequireVersion].
 func (s *State) commitRequired(txn *conflict.Transaction, why purpose, commit func() error) error {
 	r := s.required.Load()

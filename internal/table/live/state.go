@@ -199,7 +199,7 @@ func (s *State) Commit(ctx context.Context, txn *conflict.Transaction) (conflict
 	if err != nil {
 		return conflict.Committed{}, err
 	}
-	return s.commit(ctx, txn, changes)
+	return s.commit(ctx, txn, purposeOf(txn))
 }
 
 func (s *State) commit(ctx context.Context, txn *conflict.Transaction, why purpose) (conflict.Committed, error) {
