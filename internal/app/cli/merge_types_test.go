@@ -52,6 +52,16 @@ func TestMergeKeepsTheSpellingOfText(t *testing.T) {
 	}
 }
 
+func TestMergeComputesNoDecimalFromAGuessedDouble(t *testing.T) {
+	s := withAccount(t, map[string]string{"in.csv": "id,rate\n1,1.15\n"})
+	const sql = onID + "WHEN MATCHED THEN UPDATE SET id = 100 * s.rate"
+	s.merge("in.csv", sql, exitError, "the new value of id is computed from rate", "--schema")
+	s.merge("in.csv --schema 'rate decimal(18,6)'", sql, exitDone, "updated 1")
+	if got := s.run("read t --columns id --format jsonl", exitDone); got != `{"id":115}`+"\n" {
+		t.Errorf("got %s, want 115", got)
+	}
+}
+
 func TestMergeComparesTextAsText(t *testing.T) {
 	s := withAccount(t, map[string]string{"in.csv": "id,code\n7,7\n"})
 	for _, on := range []string{

@@ -187,6 +187,11 @@ var rowCalls = []Call{
 	write("Upsert", upsert),
 	write("Upsert", upsert).with("deltaskip.keys", "id"),
 	write("Upsert", upsert).with("deltaskip.minCommitInterval", "100ms"), // it is offered for a shared version
+	write("Merge", func(ctx context.Context, t table) (deltaskip.MergeResult, error) {
+		return t.Merge(ctx, `MERGE INTO t USING s ON t.id = s.id
+			WHEN MATCHED THEN UPDATE SET n = t.n + s.n WHEN NOT MATCHED THEN INSERT *
+			WHEN NOT MATCHED BY SOURCE AND t.id = 6 THEN DELETE`, batch(rows(7, 1, 20)...))
+	}),
 	write("DeleteKeys", func(ctx context.Context, t table) (deltaskip.ChangeResult, error) {
 		return t.DeleteKeys(ctx, batch(marker{2}, marker{8}))
 	}),

@@ -101,7 +101,8 @@ func ColumnAndType(flag, text string) (column string, t arrow.DataType, err erro
 		return "", nil, err
 	}
 	lower := strings.ToLower(ddl)
-	if len(fields) != 1 || !fields[0].Nullable || strings.Contains(lower, "char") || strings.Contains(lower, "collate") {
+	hasSpelling := strings.Contains(lower, "char") || strings.Contains(lower, "collate")
+	if len(fields) != 1 || !fields[0].Nullable || hasSpelling {
 		return "", nil, Usagef("%s %q: give one column, and a type without a length, a collation or NOT NULL",
 			flag, text)
 	}

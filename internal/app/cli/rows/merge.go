@@ -151,7 +151,7 @@ func (m *merging) merge(ctx context.Context) (err error) {
 		return err
 	}
 	defer m.source.Release()
-	if err := m.checkSpellings(ctx); err != nil {
+	if err := m.checkGuesses(ctx); err != nil {
 		return err
 	}
 	m.out.SourceRows = new(m.source.NumRows())

@@ -11,7 +11,7 @@ import (
 )
 
 // CSV and JSON have no types, and a type that is guessed from the values can change them: as a double, the code 1.10
-// is 1.1. So the statement decides the types of its source where it can. merge_spelling.go checks the other columns.
+// is 1.1. So the statement decides the types of its source where it can. merge_guesses.go checks the other columns.
 
 // A joinedStatement is a MERGE whose names are those of one table: see [predicate.Merge.Resolve].
 type joinedStatement struct {

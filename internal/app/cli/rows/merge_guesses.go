@@ -14,9 +14,9 @@ import (
 	"github.com/deltaskip/deltaskip/schema"
 )
 
-// checkSpellings fails if the statement turns a value back into text, and gets another text than the input has. For
-// example, concat(s.code, 'x') would make 1.1x of 1.10. Types that the user has given are not checked.
-func (m *merging) checkSpellings(ctx context.Context) error {
+// checkGuesses fails if a type by which text was read may change a stored value. Types that the user has given are not
+// checked.
+func (m *merging) checkGuesses(ctx context.Context) error {
 	var source []*schema.Field
 	for _, f := range m.source.Schema().Fields() {
 		column := voidField(f.Name)
@@ -29,6 +29,45 @@ func (m *merging) checkSpellings(ctx context.Context) error {
 	if j == nil {
 		return nil
 	}
+	if err := m.checkFractions(j); err != nil {
+		return err
+	}
+	return m.checkSpellings(ctx, j)
+}
+
+// checkFractions fails if a decimal or an integer is computed from a fraction that was guessed to be a double. With
+// doubles, 100 * 1.15 is less than 115.
+func (m *merging) checkFractions(j *joinedStatement) error {
+	exact := []schema.Kind{schema.Byte, schema.Short, schema.Integer, schema.Long, schema.Decimal}
+	known := m.sourceTypes(m.impliedTypes()).Fields()
+	_, assignments := j.parts()
+	for _, a := range assignments {
+		target, err := j.table.Lookup(a.Column.Name...)
+		if err != nil || !slices.Contains(exact, target.Type.Kind) {
+			continue
+		}
+		bound, err := predicate.BindValue(a.Value, j.table, j.env)
+		if err != nil || bound.Type().Kind != schema.Double {
+			continue
+		}
+		for _, column := range predicate.ColumnsOf(bound) {
+			path := j.sourcePath(column.Path)
+			if len(path) == 0 || column.Type.Kind != schema.Double || !m.input.IsText(path[0]) {
+				continue
+			}
+			if _, isKnown := fieldAt(known, path); !isKnown {
+				return fmt.Errorf("the new value of %s is computed from %s, whose fractions would be rounded as "+
+					"doubles: give its type with --schema, as decimal(18,6) or, to allow that, as double",
+					a.Column, predicate.Col(path...))
+			}
+		}
+	}
+	return nil
+}
+
+// checkSpellings fails if the statement turns a value back into text, and gets another text than the input has. For
+// example, concat(s.code, 'x') would make 1.1x of 1.10.
+func (m *merging) checkSpellings(ctx context.Context, j *joinedStatement) error {
 	for _, column := range j.usedAsText() {
 		name := column.Path[1]
 		if m.input.IsText(name) && !base.HasColumn(m.declared, name) {
