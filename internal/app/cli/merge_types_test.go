@@ -97,13 +97,14 @@ func TestMergeRefusesToRespellText(t *testing.T) {
 	s.merge("odd.jsonl", update+"owner = s.codes[0]", exitError, "codes array<string>")
 	s.has("id,owner,balance,at 1,007,,")
 
-	s.merge("odd.csv --schema 'balance string'", update+"owner = s.balance, balance = s.code * 2", exitDone)
+	s.merge("odd.csv --schema 'balance string, code double'", update+"owner = s.balance, balance = s.code * 2",
+		exitDone)
 	s.has("id,owner,balance,at 1,1.1,2.20,")
 	s.merge("odd.csv --schema 'code string'", update+"owner = concat(s.code, 'x')", exitDone)
 	s.has("id,owner,balance,at 1,1.10x,2.20,")
 	for _, name := range []string{"plain.csv", "plain.json"} {
 		s.merge(name, update+"owner = concat(s.id, '/', s.code), balance = s.code", exitError, `become "1.50"`)
-		s.merge(name, update+"owner = concat(s.id, '/', s.code), balance = s.code + 1", exitDone)
+		s.merge(name, update+"owner = concat(s.id, '/', s.code), balance = 2.5", exitDone)
 		s.has("id,owner,balance,at 1,1/1.5,2.50,")
 	}
 }

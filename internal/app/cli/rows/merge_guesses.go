@@ -29,10 +29,10 @@ func (m *merging) checkGuesses(ctx context.Context) error {
 	if j == nil {
 		return nil
 	}
-	if err := m.checkFractions(j); err != nil {
+	if err := m.checkSpellings(ctx, j); err != nil {
 		return err
 	}
-	return m.checkSpellings(ctx, j)
+	return m.checkFractions(j)
 }
 
 // checkFractions fails if a decimal or an integer is computed from a fraction that was guessed to be a double. With
