@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/deltaskip/deltaskip/internal/data/keys"
 	"github.com/deltaskip/deltaskip/internal/delta/filename"
 	"github.com/deltaskip/deltaskip/internal/table/clauses"
+	"github.com/deltaskip/deltaskip/predicate"
 	"github.com/deltaskip/deltaskip/rows"
 )
 
@@ -139,15 +141,10 @@ func (w *mergeWork) candidates(ctx context.Context, v *View, f File) (found []ke
 		reads = reads[:len(reads)-1] // the search stands for MayMatch, which plan puts last
 	}
 	for _, read := range reads {
-		compiled, err := v.compile(read)
-		if err != nil {
-			return nil, 0, err
+		hits, counted, err := v.coveredBy(ctx, f, read)
+		if _, raises := errors.AsType[*predicate.EvalError](err); raises { // the clauses may never ask that of the row
+			hits, counted, err = v.coveredBy(ctx, f, conflict.Read{Expr: predicate.Lit(true)})
 		}
-		var hits []keys.Match
-		counted, err := v.eachHit(ctx, compiled, FilePart{Add: f.Add}, func(hit rows.Hit) error {
-			hits = append(hits, keys.Match{Row: hit.Row, Key: keys.None}) // the clauses decide if it is unsure
-			return nil
-		})
 		if err != nil {
 			return nil, 0, err
 		}
@@ -155,6 +152,19 @@ func (w *mergeWork) candidates(ctx context.Context, v *View, f File) (found []ke
 		fileRows = max(fileRows, counted)
 	}
 	return found, fileRows, nil
+}
+
+// coveredBy is like candidates for one read.
+func (v *View) coveredBy(ctx context.Context, f File, read conflict.Read) (hits []keys.Match, _ int64, _ error) {
+	compiled, err := v.compile(read)
+	if err != nil {
+		return nil, 0, err
+	}
+	fileRows, err := v.eachHit(ctx, compiled, FilePart{Add: f.Add}, func(hit rows.Hit) error {
+		hits = append(hits, keys.Match{Row: hit.Row, Key: keys.None}) // the clauses decide if it is unsure
+		return nil
+	})
+	return hits, fileRows, err
 }
 
 // unionOfMatches merges two ascending lists. Of a row that both have, it keeps the first match.

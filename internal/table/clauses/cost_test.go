@@ -25,7 +25,7 @@ func TestOnlyRowsThatWereReadConflict(t *testing.T) {
 	const (
 		byKeys   = "t.a = s.a AND t.b = s.b"
 		updating = " WHEN MATCHED THEN UPDATE SET n = t.n + 1"
-		bySource = " WHEN NOT MATCHED BY SOURCE AND t.a = 500 THEN DELETE"
+		bySource = " WHEN NOT MATCHED BY SOURCE AND t.n = 10 AND t.a = 5 THEN DELETE"
 		spelled  = "(t.a = s.a OR t.a IS NULL AND s.a IS NULL) AND equal_null(t.b, s.b)"
 	)
 	for _, tt := range []struct {
@@ -39,6 +39,7 @@ func TestOnlyRowsThatWereReadConflict(t *testing.T) {
 		{byKeys + " AND t.tenant = 'x'" + updating, "a = 1 AND tenant = 'x'", 1},
 		{byKeys + updating + bySource, "a = 1 AND b = 2", 0},
 		{byKeys + updating + bySource, "a = 1 AND b = 1", 1},
+		{byKeys + updating + bySource, "a = 5 AND b = 6", 1},
 		{spelled + updating, "a = 1 AND b = 2", 0},
 		{spelled + updating, "a = 1 AND b = 1", 1},
 	} {

@@ -90,6 +90,46 @@ func TestResults(t *testing.T) {
 			changes: `{"id":"a","n":2}`, want: `{"id":"a  ","n":2}`,
 			sql: byID + "WHEN MATCHED AND s.id <> t.id THEN DELETE WHEN MATCHED THEN UPDATE SET n = s.n",
 		},
+		"trailing spaces count in other strings": {
+			columns: columnsOf("id:string"), old: `{"id":"a "} {"id":"b"}`, ddl: "id:string", changes: `{"id":"a"}`,
+			sql:  "MERGE INTO t USING s ON s.id = t.id OR t.id = s.id WHEN MATCHED THEN DELETE",
+			want: `{"id":"a "} {"id":"b"}`,
+		},
+		"another comparison beside NULLs": {
+			columns: columnsOf("id:int"), old: `{"id":0} {"id":1}`, ddl: "id:int", changes: `{"id":1}`,
+			sql:  "MERGE INTO t USING s ON t.id < s.id OR t.id IS NULL AND s.id IS NULL WHEN MATCHED THEN DELETE",
+			want: `{"id":1}`,
+		},
+		"a third alternative beside NULLs": {
+			columns: columnsOf("id:int"), old: `{"id":0} {"id":1} {"id":2}`, ddl: "id:int", changes: `{"id":1}`,
+			sql: byID + "OR t.id IS NULL AND s.id IS NULL OR t.id = 2 WHEN MATCHED THEN DELETE", want: `{"id":0}`,
+		},
+		"integers that are one double": {
+			columns: columnsOf("id:bigint"), old: `{"id":9007199254740992} {"id":9007199254740993} {"id":1}`,
+			ddl: "id:double", changes: `{"id":9007199254740992}`, sql: byID + "WHEN MATCHED THEN DELETE",
+			want: `{"id":1}`,
+		},
+		"decimals that are one double": {
+			columns: columnsOf("id:decimal(20,2)"), old: `{"id":"9007199254740992.01"} {"id":"1.00"}`,
+			ddl: "id:double", changes: `{"id":9007199254740992}`, sql: byID + "WHEN MATCHED THEN DELETE",
+			want: `{"id":"1.00"}`,
+		},
+		"decimals with more digits": {
+			columns: columnsOf("id:decimal(5,1)"), old: `{"id":"1.5"} {"id":"2.5"}`, ddl: "id:decimal(9,3)",
+			changes: `{"id":"1.500"} {"id":"2.501"}`, sql: byID + "WHEN MATCHED THEN DELETE", want: `{"id":"2.5"}`,
+		},
+		"floats and doubles": {
+			columns: columnsOf("id:float"), old: `{"id":0.5} {"id":0.1}`, ddl: "id:double",
+			changes: `{"id":0.5} {"id":0.1}`, sql: byID + "WHEN MATCHED THEN DELETE", want: `{"id":0.1}`,
+		},
+		"an error in a row without a source": {
+			columns: columnsOf("id:int"), old: `{"id":0}`, ddl: "id:int", wantError: "can't be evaluated for id = 0",
+			sql: byID + "WHEN NOT MATCHED BY SOURCE AND 1 / id > 0 THEN DELETE",
+		},
+		"BY SOURCE causes no error in a row that matches": {
+			columns: columnsOf("id:int"), old: `{"id":0} {"id":1} {"id":-1}`, ddl: "id:int", changes: `{"id":0}`,
+			sql: byID + "WHEN NOT MATCHED BY SOURCE AND 1 / id > 0 THEN DELETE", want: `{"id":0} {"id":-1}`,
+		},
 		"a column of the source in double quotes": {
 			columns: columnsOf("id:int,k:string"), old: `{"id":1,"k":"U"}`, ddl: "id:int,op:string",
 			changes: `{"id":1,"op":"U"}`, sql: byID + `WHEN MATCHED AND k <> "op" THEN DELETE`, wantError: "ambiguous",
@@ -218,6 +258,15 @@ func TestSchemaEvolution(t *testing.T) {
 			`{"id":4,"p":{"x":7,"z":8}}`)
 }
 
+func TestEvolutionAddsFieldsAtAnyDepth(t *testing.T) {
+	const ddl = "id:int,p:struct<#>,l:array<struct<#>>,m:map<string,struct<#>>"
+	const row = `{"id":1,"p":{"x":1,"y":2},"l":[{"x":3,"y":4}],"m":{"k":{"x":5,"y":6}}}`
+	table := newTable(t, columnsOf(strings.ReplaceAll(ddl, "#", "x:int")), deltaskip.Definition{}, `{"id":1}`)
+	source := batchOf(t, strings.ReplaceAll(ddl, "#", "x:int,y:int"), row)
+	must(table.Merge(t.Context(), strings.Replace(upsert, "MERGE", "MERGE WITH SCHEMA EVOLUTION", 1), source))
+	expectRows(t, table.Scan(t.Context(), deltaskip.Query{}), row)
+}
+
 func TestTransactionsAddNoColumns(t *testing.T) {
 	sql := strings.Replace(upsert, "INTO", "WITH SCHEMA EVOLUTION INTO", 1)
 	for _, r := range routes[1:] {
@@ -271,9 +320,14 @@ func TestOnlyUsedColumnsNeedATypeOfDelta(t *testing.T) {
 	defer must(source, err).Release()
 	table := newTable(t, columnsOf("id:int"), deltaskip.Definition{})
 	must(table.Merge(t.Context(), upsert, source))
-	_, err = table.Merge(t.Context(), byID+"WHEN MATCHED AND took IS NULL THEN DELETE", source)
-	if !strings.Contains(fmt.Sprint(err), "column took of the source") {
-		t.Errorf("the error is %v", err)
+	wider := newTable(t, columnsOf("id:int,took:bigint"), deltaskip.Definition{})
+	for _, clause := range []string{
+		"AND s.took IS NULL THEN DELETE", "THEN UPDATE SET id = s.took", "THEN UPDATE SET *",
+	} {
+		_, err = wider.Merge(t.Context(), byID+"WHEN MATCHED "+clause, source)
+		if !strings.Contains(fmt.Sprint(err), "column took of the source") {
+			t.Errorf("%s: the error is %v", clause, err)
+		}
 	}
 	expectRows(t, table.Scan(t.Context(), deltaskip.Query{}), `{"id":1}`)
 }
