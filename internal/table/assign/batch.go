@@ -66,7 +66,8 @@ func (s *Selection) column(name string) (a arrow.Array, err error) {
 	if len(indexes) == 0 {
 		return nil, nil
 	}
-	if all := s.Batch.Column(indexes[0]); s.Rows == nil {
+	all := s.Batch.Column(indexes[0])
+	if s.Rows == nil {
 		a, err = datacolumn.Plain(all, s.Mem)
 	} else {
 		a, err = datacolumn.Take(all, s.Rows, s.Mem)

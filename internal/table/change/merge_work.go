@@ -27,7 +27,7 @@ import (
 //	decide       reads the columns of the conditions for these rows, and finds the clause for each
 //	replace      reads the whole rows that are updated, and computes their new values
 //
-// Only the matches of a file outlast them. So after a conflict, the files that nobody has changed aren't read again.
+// The work keeps the matches of each file. So after a conflict, it only reads the files that others have changed.
 type mergeWork struct {
 	noSteps
 	*MergeCall

@@ -58,7 +58,7 @@ func Compile(
 		return nil, err
 	}
 	c.sourceName = c.joined.Fields[len(target.Fields)].Name
-	if err := c.checkTypes(source.Schema()); err != nil {
+	if err := c.checkTypes(source.Schema(), statement.SourceNames(existing)); err != nil {
 		return nil, err
 	}
 	on, err := c.splitOn()

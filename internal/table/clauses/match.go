@@ -41,6 +41,8 @@ func (m *Merge) Decide(
 ) (*Decision, error) {
 	n := int(target.NumRows())
 	d := &deciding{Merge: m, target: target}
+	pairBytes := 1 + m.widestSource + widestRow(target)
+	d.blockLen = int(max(1, min(pairsAtOnce, bytesAtOnce/pairBytes)))
 	d.Clauses = make([]*Clause, n)
 	d.Sources = slices.Repeat([]int32{NoRow}, n)
 	rows, keyOf, err := d.candidates(keyOf)
@@ -62,7 +64,8 @@ func (m *Merge) Decide(
 type deciding struct {
 	*Merge
 	Decision
-	target arrow.RecordBatch
+	target   arrow.RecordBatch
+	blockLen int // how many pairs are tested at once
 }
 
 // candidates returns the rows that pass the target's own conditions, with their keys.
@@ -121,12 +124,6 @@ func (d *deciding) matchByKeys(rows []int, keyOf []int32) error {
 	return nil
 }
 
-// blockLen returns how many pairs are tested at once.
-func (d *deciding) blockLen() int {
-	bytes := 1 + d.widestSource + widestRow(d.target)
-	return int(max(1, min(pairsAtOnce, bytesAtOnce/bytes)))
-}
-
 func widestRow(batch arrow.RecordBatch) (bytes int64) {
 	for _, a := range batch.Columns() {
 		bytes += datacolumn.Widest(a)
@@ -137,7 +134,6 @@ func widestRow(batch arrow.RecordBatch) (bytes int64) {
 // matchPairs tests the pairs that have equal keys, block by block.
 func (d *deciding) matchPairs(ctx context.Context, rows []int, keyOf []int32, compared func(pairs int)) error {
 	var targets, sources []int
-	blockLen := d.blockLen()
 	for i, key := range keyOf {
 		if key == keys.None {
 			continue
@@ -145,7 +141,7 @@ func (d *deciding) matchPairs(ctx context.Context, rows []int, keyOf []int32, co
 		for source := d.first[key]; source != keys.None; source = d.next[source] {
 			targets = append(targets, rows[i])
 			sources = append(sources, int(source))
-			if len(targets) < blockLen {
+			if len(targets) < d.blockLen {
 				continue
 			}
 			if err := d.matchBlock(ctx, targets, sources); err != nil {
@@ -219,9 +215,8 @@ func (d *deciding) chooseClauses() error {
 			sources = append(sources, int(source))
 		}
 	}
-	blockLen := d.blockLen()
-	for start := 0; start < len(matched); start += blockLen {
-		end := min(start+blockLen, len(matched))
+	for start := 0; start < len(matched); start += d.blockLen {
+		end := min(start+d.blockLen, len(matched))
 		if err := d.choose(d.Matched, matched[start:end], sources[start:end]); err != nil {
 			return err
 		}

@@ -19,8 +19,8 @@ type Reads struct {
 	MayMatch     predicate.Expr // covers the rows that match a source row; nil if there are none
 	MayBeChanged predicate.Expr // covers the rows that BY SOURCE may change; nil without such a clause
 
-	// Keys is nil unless the equalities of ON compare columns of the target. Only rows with these keys can match then,
-	// and their numbers are those that [Merge.Decide] takes.
+	// Keys is nil unless the equalities of ON compare columns of the target. Only rows with these keys can match then.
+	// [Merge.Decide] takes their numbers in this set.
 	Keys       *keys.Set
 	KeyColumns []*schema.Column
 	KeyValues  []arrow.Array // of the source rows that may match, as [keys.Convert] returns them

@@ -39,34 +39,18 @@ func typeOf(f arrow.Field) (schema.Type, error) {
 	return t, nil
 }
 
-// checkTypes returns an error if the statement names a column of the source whose type Delta lacks.
-func (c *compiler) checkTypes(source *arrow.Schema) error {
+// checkTypes returns an error if the statement uses a column of the source whose type Delta lacks. named are the
+// columns that it names.
+func (c *compiler) checkTypes(source *arrow.Schema, named []string) error {
+	hasStar := slices.ContainsFunc(c.statement.Clauses, func(clause predicate.MergeClause) bool { return clause.Star })
 	for _, f := range source.Fields() {
-		if _, err := typeOf(f); err != nil && c.mayUse(f.Name) {
+		isNamed := slices.ContainsFunc(named, func(name string) bool { return strings.EqualFold(name, f.Name) })
+		isUsed := isNamed || hasStar && fieldNamed(c.target.Fields, f.Name) != nil
+		if _, err := typeOf(f); err != nil && isUsed {
 			return err
 		}
 	}
 	return nil
-}
-
-// mayUse reports whether the statement names a column of the source, or * stands for it.
-func (c *compiler) mayUse(column string) bool {
-	names := func(e predicate.Expr) bool { return e != nil && namesPath(e, c.sourceName, column) }
-	for _, clause := range c.statement.Clauses {
-		inValue := slices.ContainsFunc(clause.Set, func(a predicate.Assignment) bool { return names(a.Value) })
-		if inValue || names(clause.If) || clause.Star && fieldNamed(c.target.Fields, column) != nil {
-			return true
-		}
-	}
-	return names(c.statement.On)
-}
-
-// namesPath reports whether an expression has a name that begins with a path.
-func namesPath(e predicate.Expr, path ...string) bool {
-	if column, ok := e.(*predicate.Column); ok && len(column.Name) >= len(path) {
-		return slices.EqualFunc(column.Name[:len(path)], path, strings.EqualFold)
-	}
-	return slices.ContainsFunc(e.Children(), func(child predicate.Expr) bool { return namesPath(child, path...) })
 }
 
 // withSparksTypes replaces the types that an append accepts and no table has, by types that hold all their values.
