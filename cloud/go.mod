@@ -15,7 +15,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/aws/smithy-go v1.31.2
 	github.com/cenkalti/backoff/v5 v5.0.3
-	github.com/deltaskip/deltaskip v0.0.0-20270110121340-7e7871e7a173
+	github.com/deltaskip/deltaskip v0.0.0-20270110125659-c9dccec5ac33
 	github.com/fsouza/fake-gcs-server v1.56.1
 	github.com/googleapis/gax-go/v2 v2.27.1
 	github.com/johannesboyne/gofakes3 v1.4.0

@@ -7,8 +7,8 @@ require (
 	github.com/apache/arrow-go/v18 v18.9.0
 	github.com/aws/aws-sdk-go-v2 v1.51.1
 	github.com/aws/aws-sdk-go-v2/config v1.34.2
-	github.com/deltaskip/deltaskip v0.0.0-20270110121340-7e7871e7a173
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110121340-7e7871e7a173
+	github.com/deltaskip/deltaskip v0.0.0-20270110125659-c9dccec5ac33
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110125659-c9dccec5ac33
 	github.com/spf13/pflag v1.1.0
 	github.com/tidwall/gjson v1.22.4
 	github.com/twmb/avro v1.12.1

@@ -4,8 +4,8 @@ go 1.27.0
 
 require (
 	github.com/apache/arrow-go/v18 v18.9.0
-	github.com/deltaskip/deltaskip v0.0.0-20270110121340-7e7871e7a173
-	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110121340-7e7871e7a173
+	github.com/deltaskip/deltaskip v0.0.0-20270110125659-c9dccec5ac33
+	github.com/deltaskip/deltaskip/cloud v0.0.0-20270110125659-c9dccec5ac33
 	github.com/parquet-go/parquet-go v0.34.2
 	golang.org/x/sync v0.25.0
 )

@@ -3,7 +3,7 @@ module github.com/deltaskip/deltaskip/conflict/conflictotel
 go 1.27.0
 
 require (
-	github.com/deltaskip/deltaskip v0.0.0-20270110121340-7e7871e7a173
+	github.com/deltaskip/deltaskip v0.0.0-20270110125659-c9dccec5ac33
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
